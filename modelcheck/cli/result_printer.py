@@ -12,7 +12,7 @@ from modelcheck.cli.error_handling import classify_exception
 from modelcheck.cli.output import emit, print_diagnostics, print_error, print_note
 from modelcheck.host.interrupts import current_latch
 from modelcheck.limits import Progress, StageProgress
-from modelcheck.report.dead_stores import DeadStore, dead_stores
+from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.no_verdict import NoVerdict
 from modelcheck.report.notes import (
     PythonTierNote,
@@ -27,6 +27,7 @@ from modelcheck.report.text import check
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.progress_log import PythonTierStart, show_sharded_progress
 from modelcheck.runner.spec_loading import RejectedSpec
+from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls
 
@@ -36,7 +37,6 @@ if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
     from modelcheck.report.results.outcome import Outcome
     from modelcheck.runner.spec_runner import SpecResult
-    from modelcheck.source.diagnostic import Diagnostic
 
 
 _PROGRESS_DELAY_S: Final = 1.0
@@ -67,7 +67,7 @@ class Reporter:
     """When the work on the next result began."""
     _last: _LastOutput = _LastOutput.NOTHING
     _printed_notes: set[str] = field(default_factory=set[str])
-    _printed_warnings: set[DeadStore] = field(default_factory=set[DeadStore])
+    _printed_warnings: set[Diagnostic] = field(default_factory=set[Diagnostic])
     _explained: set[Diagnostic] = field(default_factory=set["Diagnostic"])
     """The reasons for using the Python engine that have been shown; variants share them."""
 
@@ -184,8 +184,8 @@ class Reporter:
 
     def _print_warnings(self, outcome: Outcome) -> None:
         """Print a spec's warnings, except those already printed for a spec that shares its code."""
-        stores = dead_stores(outcome)
-        if warnings := tuple(store for store in stores if store not in self._printed_warnings):
+        found = (*outcome.warnings, *dead_stores(outcome))
+        if warnings := tuple(warning for warning in found if warning not in self._printed_warnings):
             self._printed_warnings.update(warnings)
             print_diagnostics(warnings, outcome.sources)
 

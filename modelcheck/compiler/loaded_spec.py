@@ -17,7 +17,7 @@ from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
-    from modelcheck.runtime.description import SpecDescription
+    from modelcheck.runtime.description import SpecDescription, TypeHint
 
 
 @frozen
@@ -50,6 +50,11 @@ class LoadedSpec:
     """Each `try` that is presumed to catch nothing: the IR has an evaluation error instead."""
     is_speculative: bool = False
     """Whether its types hold only if the presumptions of `runner.speculation` do."""
+    field_hints: Mapping[str, TypeHint] = field(default_factory=dict[str, "TypeHint"], repr=False)
+    """The hints of the compiled fields that have bounds beyond their types."""
+    argument_hints: Mapping[str, Mapping[int, TypeHint]] = field(default_factory=dict, repr=False)
+    """Likewise for the parameters of each method, by position."""
+    warnings: tuple[Diagnostic, ...] = ()
 
     @property
     def has_presumptions(self) -> bool:

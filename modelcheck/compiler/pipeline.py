@@ -246,7 +246,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     is_speculative = context.inference.is_speculative
     if is_speculative:  # a mapping may store a presumed value in the abstract state
         refined = [(mapping, replace(target, is_speculative=True)) for mapping, target in refined]
-    return LoadedSpec(
+    result = LoadedSpec(
         module,
         spec.cls,
         context.classes,
@@ -261,6 +261,12 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         omitted_handlers=context.omitted_handlers,
         is_speculative=is_speculative,
     )
+    needs_checks = context.may_need_bound_checks or any(target.field_hints for _, target in refined)
+    if needs_checks and not loaded.omits_bound_checks:
+        from modelcheck.compiler.rewrites.bound_checks import with_bound_checks  # start-up time
+
+        return with_bound_checks(result, context)
+    return result
 
 
 def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnostic]:

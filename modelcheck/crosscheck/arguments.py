@@ -18,6 +18,7 @@ from types import CodeType, NoneType, UnionType
 from typing import Annotated, Final, Literal, NamedTuple
 
 from modelcheck.crosscheck import values as plain
+from modelcheck.crosscheck.bounds import class_constants
 from modelcheck.crosscheck.instance import LiveInstance, Move
 from modelcheck.lang import Monotonic
 from modelcheck.lang.lazy_annotations import signature_of
@@ -147,7 +148,9 @@ def _class_name(value: plain.Plain) -> str:
 def _parameter_domains(method: Callable[..., object]) -> list[_Domain]:
     names = signature_of(method).parameters
     try:
-        hints = typing.get_type_hints(method, include_extras=True)
+        owner = getattr(method, "__globals__", {}).get(method.__qualname__.partition(".")[0])
+        constants = class_constants(owner) if isinstance(owner, type) else None
+        hints = typing.get_type_hints(method, localns=constants, include_extras=True)
     except Exception:  # noqa: BLE001  # annotations are arbitrary expressions
         return [_Domain()] * len(names)
     return [_domain(hints[name]) if name in hints else _UNANNOTATED for name in names]

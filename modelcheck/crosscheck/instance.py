@@ -11,6 +11,7 @@ from random import Random
 from typing import Final, NamedTuple, NoReturn, TypeVar
 
 from modelcheck.crosscheck import processes, rules, values
+from modelcheck.crosscheck.bounds import DeclaredBounds
 from modelcheck.crosscheck.unwinding import Unwinding
 from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
@@ -102,6 +103,7 @@ class LiveModule:
         self.unwinding = Unwinding()
         namespaces = spec.execute(rewrite, {**hooks, Unwinding.NAME: self.unwinding})
         self.hooks.is_active = True
+        self.bounds = DeclaredBounds(namespaces)
         self.cls: type[values.PyObject] = namespaces[0][spec.name]
         self.is_expanded = bool(processes_of(self.cls))
         """Whether the processes are actions, since their file can be executed only once."""
@@ -238,6 +240,17 @@ class LiveInstance:
                 if isinstance(obj, Component) and all(obj is not other for _, other in found):
                     found.append((f"{prefix}{name}.", obj))
         return dict(found)
+
+    def attribute_out_of_bounds(self) -> str | None:
+        """Return a field, or an attribute of a record in one, that is outside its bounds."""
+        bounds, fields = self.module.bounds, self.module.spec.fields
+        records = ((None, obj) for _, obj in self.parts if hasattr(type(obj), "__match_args__"))
+        for prefix, owner in (*self.owners().items(), *records):
+            for name, hint in bounds.annotations(type(owner)).items():
+                is_state = (prefix is None or prefix + name in fields) and hasattr(owner, name)
+                if is_state and not bounds.admits(hint, getattr(owner, name)):
+                    return f"{type(owner).__name__}.{name}"
+        return None
 
     def marks(self) -> dict[str, Mark]:
         """Return the decorated methods of the spec and its components, by dotted name."""

@@ -269,6 +269,10 @@ class CrossChecker:
         """Return the target of a step, unless an error or a constraint ends the walk there."""
         if step.error is not None:
             return None
+        if judges and (name := live.attribute_out_of_bounds()):
+            raise Found(
+                _difference(live.moves[:-1], live.moves[-1], name, "valid", "out of bounds")
+            )
         hits, marks = self._hits(offer.state, step.target), live.marks()
         is_excluded = any(hits.get(name) for name in marks if marks[name].role is Role.CONSTRAINT)
         is_excluded |= judges and self._judge(live, hits)

@@ -157,6 +157,8 @@ class LoadedFile:
     """Whether a proof for every size has removed bounds, so that parameters may be unbounded."""
     drops_guard_members: bool = False
     """Whether to lower guards as an earlier release did, only to recognise what it stored."""
+    omits_bound_checks: bool = False
+    """Whether to lower only the bounds that types express, as earlier releases did."""
     defers_order_checks: bool = False
     """Whether to lower any dependence on an iteration order, for `compiler.accelerator` only."""
     omits_handlers: bool = False

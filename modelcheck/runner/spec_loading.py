@@ -14,7 +14,7 @@ from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import has_undefined_name, select_tier, with_remaining_errors
-from modelcheck.engines.python.loaded_spec import Program
+from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.module import Typed
 from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.loading import RepeatedParameter
@@ -109,7 +109,10 @@ def build_program(loaded: LoadedSpec) -> Program:
         loaded.module,
         loaded.spec_class,
         loaded.classes,
-        loaded.domains,
+        {
+            (action, name): restricted(domain, loaded.argument_hints.get(action), is_domain=True)
+            for (action, name), domain in loaded.domains.items()
+        },
         loaded.components,
         {name: build_program(abstract) for name, abstract in loaded.abstract.items()},
         runtime,
@@ -118,19 +121,21 @@ def build_program(loaded: LoadedSpec) -> Program:
         omitted_handlers=loaded.omitted_handlers,
         parse=running_tree,
         is_speculative=loaded.is_speculative,
-        outdated_module=lambda: outdated_form(loaded).module,
+        outdated_modules=lambda: (form.module for form in outdated_forms(loaded)),
+        field_hints=loaded.field_hints,
+        argument_hints=loaded.argument_hints,
     )
 
 
-def outdated_form(loaded: LoadedSpec) -> LoadedSpec:
-    """Return the spec as a release lowered it whose guards dropped members beyond a bound.
+def outdated_forms(loaded: LoadedSpec) -> Iterator[LoadedSpec]:
+    """Yield the spec as releases lowered it that ignored some bounds, or dropped guards' members.
 
-    It identifies that release's stores and certificates, and must never decide a verdict.
+    They identify the stores and certificates of those releases, and must never decide a verdict.
     """
-    with suppress(SpecError):
-        file = replace(loaded.file, drops_guard_members=True)
-        return with_processes(with_histories(lower(file, loaded.module.name)))
-    return loaded
+    for drops_members in (False, True):
+        with suppress(SpecError):
+            file = replace(loaded.file, omits_bound_checks=True, drops_guard_members=drops_members)
+            yield with_processes(with_histories(lower(file, loaded.module.name)))
 
 
 def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
@@ -300,6 +305,7 @@ def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:
         has_logged_arguments=original.has_logged_arguments,
         unproved_bounds=original.unproved_bounds,
         has_dropped_bounds=original.has_dropped_bounds,
+        omits_bound_checks=original.omits_bound_checks,
         drops_guard_members=original.drops_guard_members,
         omits_handlers=original.omits_handlers,
         presumed_integers=original.presumed_integers,

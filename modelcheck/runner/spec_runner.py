@@ -267,6 +267,7 @@ class SpecRun:
             seconds=Timings(compile_s, end - self._search_start, end - self.context.start),
             engine=result.engine,
             parameters=spec.parameters,
+            warnings=spec.loaded.warnings,
             not_compiled=() if result.engine == "native" else spec.loaded.reasons,
         )
 

@@ -2,20 +2,23 @@
 
 from __future__ import annotations
 
-import operator
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from numbers import Number
 from typing import Final, NamedTuple
 
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span
 
 OUTPUT_PACKAGES: Final = ("logging", "loguru", "structlog", "prometheus_client", "opentelemetry")
 """The packages whose objects only receive output."""
+LENGTH_LIMITS: Final = ("min_length", "max_length")
 _COLLECTIONS: Final[tuple[object, ...]] = (set, frozenset, list, tuple)
 _INERT_MODULES: Final = ("builtins.", "abc.", "typing.", "types.", "modelcheck.lang.")
 """The classes of these modules have no method that iterates over an attribute."""
@@ -34,11 +37,71 @@ class TypeHint:
     attributes: dict[str, TypeHint] = field(default_factory=dict[str, "TypeHint"])
     """The annotated attributes of a class, which may refer back to this hint."""
     limits: tuple[tuple[str, PyObject], ...] = ()
-    """The declared bounds: `ge`, `gt`, `le`, `lt`, `min_length` or `max_length`, and a number."""
+    """The declared bounds, as `read_metadata` names them.  A union's are on its members."""
+    warnings: tuple[Diagnostic, ...] = ()
+    """What else the annotation restricts."""
+    items: dict[str, TypeHint] = field(default_factory=dict[str, "TypeHint"])
+    """The items of a `TypedDict`."""
+    records: Mapping[type, TypeHint] = field(default_factory=dict[type, "TypeHint"])
+    """The classes with bounds, if a value may hold instances that this hint does not name."""
     keys: tuple[frozenset[str], frozenset[str]] | None = None
     """The keys that a `TypedDict` certainly requires, and all its keys."""
     alternatives: list[tuple[frozenset[str], frozenset[str]]] = field(default_factory=list)
     """The `keys` of the `TypedDict`s that some union lists beside this one."""
+
+    @property
+    def members(self) -> list[TypeHint]:
+        """The members of a union, flattened; or else this hint."""
+        return [member for option in self.options for member in option.members] or [self]
+
+    @property
+    def length_limits(self) -> tuple[tuple[str, PyObject], ...]:
+        return tuple(limit for limit in self.limits if limit[0] in LENGTH_LIMITS)
+
+    @property
+    def number_limits(self) -> tuple[tuple[str, PyObject], ...]:
+        return tuple(limit for limit in self.limits if limit[0] not in LENGTH_LIMITS)
+
+    @cached_property
+    def counts(self) -> TypeHint:
+        """The hint of the nonzero counts of a `Counter`."""
+        return TypeHint(int, limits=(("ge", 0), *self.number_limits))
+
+    @cached_property
+    def outermost(self) -> TypeHint:
+        """The hint without the bounds of its parts, which never exclude a member of a guard."""
+        options = tuple(option.outermost for option in self.options)
+        return TypeHint(self.cls, options, self.literals, limits=self.limits)
+
+    def walk(self) -> list[TypeHint]:
+        """Return this hint and all that it refers to, each once."""
+        found: list[TypeHint] = [self]
+        seen = {*found}
+        for hint in found:  # grows during iteration
+            named = (*hint.attributes.values(), *hint.items.values(), *hint.records.values())
+            parts = dict.fromkeys((*hint.options, *hint.arguments, *named))
+            found += [part for part in parts if part not in seen]
+            seen.update(parts)
+        return found
+
+    @cached_property
+    def without_records(self) -> TypeHint | None:
+        """The hint with only the bounds that it names itself, or `None` if there are none."""
+        hint = replace(self, records={})
+        return hint if hint.has_bounds else None
+
+    @property
+    def has_bounds(self) -> bool:
+        """Whether some value could violate the hint."""
+        return any(hint.limits or hint.literals or hint.cls is Counter for hint in self.walk())
+
+    def describes(self, obj: PyObject) -> bool:
+        """Return whether `obj` has this class, and the keys or the length that the hint fixes."""
+        if not self.admits_class_of(obj):
+            return False
+        if self.keys is not None:
+            return self.matches_shape(obj)
+        return self.cls is not tuple or len(self.attributes) in {0, len(obj)}
 
     def matches_shape(self, obj: PyObject) -> bool:
         """Return whether a member of a guard's collection has this class, length and tags."""
@@ -70,17 +133,6 @@ class TypeHint:
         if self.literals is not None:
             return obj in self.literals
         return self.admits_class_of(obj) or (self.cls in _COLLECTIONS and type(obj) in _COLLECTIONS)
-
-    def excludes_integer(self, obj: PyObject) -> bool:
-        """Return whether an admitted argument is outside the bounds of an integer type."""
-        if self.options:
-            return all(
-                option.excludes_integer(obj)
-                for option in self.options
-                if option.admits_argument(obj)
-            )
-        limits = (limit for limit in self.limits if limit[0] in {"ge", "gt", "le", "lt"})
-        return self.cls is int and not all(getattr(operator, name)(obj, n) for name, n in limits)
 
     @property
     def integer_bounds(self) -> tuple[int, int] | None:

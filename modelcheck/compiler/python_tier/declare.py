@@ -14,13 +14,13 @@ from functools import cache, partial
 from types import CodeType, FunctionType, ModuleType
 
 from modelcheck.compiler.history_erasure import erase_histories
+from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.lowering.core import context as contexts
 from modelcheck.compiler.lowering.declarations.unused import analyse_parameter_usage
 from modelcheck.compiler.lowering.expression_visitor import lower_expression
 from modelcheck.compiler.lowering.resolution import constants
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.compiler.lowering.statement_visitor import lower_block
-from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.compiler.python_tier.instrumentation import instrument, instrumentation
 from modelcheck.compiler.python_tier.members import MemberCollector
 from modelcheck.compiler.python_tier.observations import find_observations
@@ -41,7 +41,7 @@ from modelcheck.lang import Symmetric, happened, old
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import rules
-from modelcheck.loader.declarations.annotations import extended_typed_dicts, type_variables
+from modelcheck.loader.declarations.annotations import type_variables
 from modelcheck.loader.declarations.classes import Method, with_role
 from modelcheck.loader.errors.classes import NoActions, NoInit, UnboundedParameter, WrongSignature
 from modelcheck.loader.spec_file import LoadedFile, find_spec_classes
@@ -84,13 +84,7 @@ class _Declarer:
     ) -> None:
         self.loaded, self.caches, self.reasons = loaded, caches, reasons
         self.spec = loaded.get_spec(name)
-        self.hints = HintAnalyser(
-            lambda module: getattr(
-                loaded.local_module(module) or loaded.user_module(module), "namespace", None
-            ),
-            extended_typed_dicts(loaded),
-        )
-        self.members = MemberCollector(loaded, self.hints)
+        self.members = MemberCollector(loaded, HintAnalyser.for_file(loaded))
         self.root = self.members.collect(self.spec.cls, self.spec.span)
         # The same list: `_report_open_type` asks whether anything has been reported yet.
         self.diagnostics = self.members.diagnostics
@@ -159,6 +153,7 @@ class _Declarer:
             self.abstract,
             reasons=self.reasons,
             description=description,
+            warnings=self.members.warnings(),
         )
 
     def _init(self) -> Function:
@@ -240,12 +235,8 @@ class _Declarer:
     def _domain(self, method: Method, argument: ast.arg) -> ParameterDomain:
         """Return the values of a scalar annotation, else of a guard, else of a finite record."""
         role, definition = method.options.role, method.definition
-        parameters = {p.__name__: p for p in getattr(method.site.owner, "__type_params__", ())}
-        namespace = {**method.module.namespace, **parameters}
         text = "object" if argument.annotation is None else ast.unparse(argument.annotation)
-        hint = self.hints.analyse(
-            text, namespace, self.members.variables[method.path][method.owner]
-        )
+        hint = self.members.parameter_hint(method, argument)
         values = None if is_compound(hint) else finite_values(hint)
         if values is None:
             guard = guard_domains.find_domains(definition, method.site, role, is_untyped=True).get(

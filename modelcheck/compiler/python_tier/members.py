@@ -9,7 +9,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cached_property
-from typing import ClassVar, Final, NamedTuple, TypeVar, cast, get_args, get_origin
+from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast, get_args, get_origin
 
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser, Variables
 from modelcheck.ir.module import OPAQUE, Field
@@ -18,6 +18,7 @@ from modelcheck.lang.lazy_annotations import raw_annotations, signature_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import classes
 from modelcheck.loader.declarations.annotations import (
+    annotation_scope,
     evaluate_annotation,
     evaluated_annotations,
     inherited_variables,
@@ -71,6 +72,22 @@ class MemberCollector:
     """Where each component is declared, by its path."""
     variables: dict[str, dict[type, Variables]] = field(default_factory=dict)
     """The type variables of each component, by its path and the class that uses them."""
+    field_hints: dict[str, TypeHint] = field(default_factory=dict[str, TypeHint])
+    _parameter_hints: list[TypeHint] = field(default_factory=list[TypeHint])
+
+    def parameter_hint(self, method: classes.Method, argument: ast.arg) -> TypeHint:
+        scope = annotation_scope(method.owner, method.module.namespace)
+        text = "object" if argument.annotation is None else ast.unparse(argument.annotation)
+        span = method.module.source.span(argument)
+        hint = self.hints.analyse(text, scope, self.variables[method.path][method.owner], span)
+        self._parameter_hints.append(hint)
+        return hint
+
+    def warnings(self) -> tuple[Diagnostic, ...]:
+        """Return the warnings about the fields and the parameters so far, in source order."""
+        root = TypeHint(options=(*self.field_hints.values(), *self._parameter_hints))
+        found = {warning for hint in root.walk() for warning in hint.warnings}
+        return tuple(sorted(found, key=lambda warning: (warning.span, warning.message)))
 
     def collect(self, cls: type[PyObject], span: Span) -> ObjectDescription:
         """Describe the spec `cls`, which is defined at `span`."""
@@ -103,7 +120,9 @@ class MemberCollector:
         for store in stores:
             name, (callee, declared) = store.name, _callee_and_annotation(store)
             if not hasattr(inspect.getattr_static(cls, name, None), "__set__"):
-                attributes.setdefault(name, _Attribute(store.body, declared, store.span))
+                attribute = _Attribute(store.body, declared, store.span)
+                if attributes.setdefault(name, attribute).annotation is None and store.annotation:
+                    attributes[name] = attribute
             if factory := _constructed_by_argument(name, stores, constants) or as_factory(callee):
                 constructed[name] = factory
         hidden = _hidden_attributes(declaration, stores, attributes)
@@ -115,8 +134,11 @@ class MemberCollector:
             if factory := constructed.get(name) or as_factory(get_origin(declared) or declared):
                 nested[name] = factory, declared, span
             elif declaration.has_field(name):
-                hint = self.hints.analyse(declared, owner.module.namespace, variables[owner.cls])
-                fields[name] = TypeHint() if declared is None else hint
+                scope = annotation_scope(owner.cls, owner.module.namespace)
+                hint = self.hints.with_records(
+                    self.hints.analyse(declared or Any, scope, variables[owner.cls], span)
+                )
+                fields[name] = self.field_hints[classes.qualify(path, name)] = hint
                 self.fields.append(
                     Field(classes.qualify(path, name), OPAQUE, is_ghost(declared), span=span)
                 )
@@ -229,11 +251,7 @@ def _hidden_attributes(
 def _annotated_attributes(declaration: classes.Declaration) -> dict[str, _Attribute]:
     attributes: dict[str, _Attribute] = {}
     for body in declaration.bodies:
-        spans = {
-            body.mangled(node.target.id): body.module.source.span(node.target)
-            for node in body.node.body
-            if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
-        }
+        spans = body.annotation_spans
         for name, annotation in evaluated_annotations(body.cls, declaration.loaded).items():
             if name in body.replaced:
                 continue

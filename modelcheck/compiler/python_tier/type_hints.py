@@ -2,24 +2,36 @@
 
 from __future__ import annotations
 
+import re
 import types
 import typing
-from collections.abc import Callable, Iterable, Mapping
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Mapping, Sized
 from dataclasses import is_dataclass, replace
 from enum import Enum, Flag
+from functools import cached_property
 from itertools import combinations, permutations, product
 from math import prod
+from numbers import Number, Real
 from typing import Annotated, Any, Final, ForwardRef, Literal, TypeVar, get_args, get_origin
 
-from annotated_types import BaseMetadata, GroupedMetadata
-
+from modelcheck.bounds import is_within_bounds
+from modelcheck.ir.values import frame_label
+from modelcheck.lang import Component, Spec
 from modelcheck.lang.lazy_annotations import raw_annotations
+from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import annotations as type_annotations
-from modelcheck.runtime.description import TypeHint
+from modelcheck.loader.declarations.classes import find_class_body
+from modelcheck.loader.errors.typing import UncheckedBound, UnevaluableAnnotation
+from modelcheck.loader.spec_file import LoadedFile
+from modelcheck.runtime.description import LENGTH_LIMITS, TypeHint
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import NO_SPAN, Span
 
-_LIMITS: Final = ("ge", "gt", "le", "lt", "min_length", "max_length")
+_QUALIFIERS: Final = ("Final", "Required", "NotRequired", "ReadOnly")
+_SCALARS: Final = (int, str, float, bytes, Sort, Enum, types.NoneType)
 _MAX_POWERSET_BASE: Final = 12
 _MAX_VALUES: Final = 1 << 20
 
@@ -29,23 +41,65 @@ Variables = Mapping[object, TypeHint]
 class HintAnalyser:
     """Converts annotations; `namespace_of` gives the globals of a user module, by its name.
 
-    `extended` has the `TypedDict`s that have a subclass, whose dicts they must admit.
+    `extended` has the `TypedDict`s that have a subclass, whose dicts they must admit.  With `file`,
+    the annotations in the methods of its classes are read too.
     """
 
     def __init__(
         self,
         namespace_of: Callable[[str], Mapping[str, object] | None],
         extended: Iterable[type] = (),
+        file: LoadedFile | None = None,
     ) -> None:
+        self._file = file
+        self._span = NO_SPAN
+        """Where the current annotation is, for its warnings."""
         self._namespace_of = namespace_of
         self._extended_keys = {*map(self._keys, extended)}
         self._classes: dict[type, TypeHint] = {}
+        self._instantiating: set[type] = set()
+
+    @staticmethod
+    def for_file(file: LoadedFile) -> HintAnalyser:
+        def namespace_of(module: str) -> Mapping[str, object] | None:
+            return getattr(file.local_module(module) or file.user_module(module), "namespace", None)
+
+        return HintAnalyser(namespace_of, type_annotations.extended_typed_dicts(file), file)
 
     def analyse(
-        self, annotation: PyObject, namespace: Mapping[str, object], variables: Variables
+        self,
+        annotation: PyObject,
+        namespace: Mapping[str, object],
+        variables: Variables,
+        span: Span | None = None,
     ) -> TypeHint:
         """Return the hint of an annotation.  One that cannot be evaluated admits everything."""
-        return self._analyse(annotation, namespace, variables, ())
+        outer, self._span = self._span, span or self._span
+        hint = self._analyse(annotation, namespace, variables, ())
+        self._span = outer
+        return hint
+
+    @cached_property
+    def bounded_classes(self) -> dict[type, TypeHint]:
+        """The record classes of the file that restrict an attribute, with their hints."""
+        modules = self._file.local_modules() if self._file else ()
+        hints = {
+            cls: self._class_hint(cls)
+            for module in modules
+            for cls in module.namespace.values()
+            if isinstance(cls, type) and not issubclass(cls, (Spec, Component, dict))
+            if frame_label(cls.__name__) is None  # Its field names every frame.
+        }
+        return {
+            cls: hint
+            for cls, hint in hints.items()
+            if any(part.limits or part.literals or part.warnings for part in hint.walk())
+        }
+
+    def with_records(self, hint: TypeHint) -> TypeHint:
+        """Return the hint with its `records`, unless it names the class of every part."""
+        is_open = any(map(_is_open, hint.walk()))
+        return replace(hint, records=self.bounded_classes) if is_open else hint
 
     def _analyse(
         self,
@@ -64,15 +118,20 @@ class HintAnalyser:
             return self._analyse(inner, namespace, variables, expanding)
 
         origin, arguments = get_origin(annotation), get_args(annotation)
-        if isinstance(annotation, type_annotations.InvalidAnnotation) or annotation is Any:
+        if isinstance(annotation, type_annotations.InvalidAnnotation):
+            help_ = annotation.hint or UnevaluableAnnotation.instead
+            warning = UncheckedBound("this annotation", annotation.reason, help_, span=self._span)
+            return TypeHint(warnings=(warning,))
+        if annotation is Any:
             return TypeHint()
+        if getattr(origin, "_name", None) in _QUALIFIERS:
+            return analyse(arguments[0])
         if isinstance(annotation, TypeVar):
             return variables.get(annotation) or TypeHint()
         if isinstance(annotation, typing.NewType):
             return analyse(annotation.__supertype__)
         if origin is Annotated:
-            inner = analyse(arguments[0])
-            return replace(inner, limits=(*inner.limits, *_limits(arguments[1:])))
+            return self._with_metadata(analyse(arguments[0]), arguments[1:])
         if origin is Literal:
             return TypeHint(literals=arguments)
         if origin is typing.Union or origin is types.UnionType:
@@ -87,11 +146,45 @@ class HintAnalyser:
         cls = types.NoneType if annotation is None else origin or annotation
         if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
             return TypeHint()
-        if type_annotations.is_typed_dict(cls):
-            return self._classes.setdefault(cls, TypeHint(dict, keys=self._keys(cls)))
-        hint = self._class_hint(cls)
         items = tuple(analyse(argument) for argument in arguments if argument is not ...)
-        return replace(hint, arguments=items) if items else hint
+        hint = self._class_hint(cls)
+        # A generic record takes the bounds of its arguments; within itself, they are not tracked.
+        if any(item.has_bounds for item in items) and cls not in self._instantiating:
+            bound = dict(zip(type_annotations.type_variables(cls), items, strict=False))
+            self._instantiating.add(cls)
+            hint = self._read_class(cls, replace(hint, attributes={}, items={}), bound)
+            self._instantiating.remove(cls)
+        return replace(hint, arguments=items) if items and hint.keys is None else hint
+
+    def _with_metadata(self, hint: TypeHint, metadata: Iterable[object]) -> TypeHint:
+        """Add each limit to the members that it fits, and a warning for each other restriction."""
+        members, warnings = hint.members, list[Diagnostic]()
+        for item, limit in type_annotations.read_metadata(metadata):
+            fitting = [member for member in members if limit and self._fits(*limit, member.cls)]
+            if limit and fitting:
+                members = [
+                    replace(member, limits=(*member.limits, limit)) if member in fitting else member
+                    for member in members
+                ]
+            else:
+                why = "unsupported for this type" if limit else "it is not a supported bound"
+                text = re.sub(r"<function (\S+) at \w+>| at 0x\w+", r"\1", repr(item))
+                warnings.append(UncheckedBound(f"`{text}`", why, span=self._span))
+        hint = replace(hint, options=tuple(members)) if hint.options else members[0]
+        return replace(hint, warnings=(*hint.warnings, *warnings))
+
+    def _fits(self, name: str, limit: PyObject, cls: type) -> bool:
+        if not is_a(limit, Number):
+            return False
+        if name == "multiple_of" and (limit == 0 or limit % 1):  # 0.3 % 0.1 is not 0
+            return False
+        if cls is object:  # It depends on the value.
+            return True
+        if name not in LENGTH_LIMITS:
+            return issubclass(cls, (Real, Counter))
+        # Compiled code cannot call the `__len__` of a record.
+        is_record = self._namespace_of(cls.__module__) and not issubclass(cls, Collection)
+        return issubclass(cls, (Sized, Iterable)) and not is_record
 
     def _keys(self, cls: PyObject) -> tuple[frozenset[str], frozenset[str]]:
         """Return `TypeHint.keys`.  `__required_keys__` overlooks a quoted `NotRequired`."""
@@ -110,21 +203,41 @@ class HintAnalyser:
     def _class_hint(self, cls: type) -> TypeHint:
         if cls not in self._classes:
             # Cached before its attributes are analysed, since they may mention the class.
-            hint = self._classes[cls] = TypeHint(cls)
+            is_dict = type_annotations.is_typed_dict(cls)
+            self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
             if not issubclass(cls, Sort | Enum):
-                for base in reversed(cls.__mro__):
-                    if namespace := self._namespace_of(base.__module__):
-                        for name, annotation in raw_annotations(base).items():
-                            hint.attributes[name] = self.analyse(annotation, namespace, {})
+                self._read_class(cls, self._classes[cls], {})
         return self._classes[cls]
 
+    def _read_class(self, cls: type, hint: TypeHint, variables: Variables) -> TypeHint:
+        """Fill in the attributes or items of `hint`, and return it."""
+        parts = hint.attributes if hint.keys is None else hint.items
+        for base in reversed(cls.__mro__):
+            if not (namespace := self._namespace_of(base.__module__)):
+                continue
+            body = self._file and find_class_body(base, self._file)
+            spans = body.annotation_spans if body else {}
+            scope = type_annotations.annotation_scope(base, namespace)
+            for name, annotation in raw_annotations(base).items():
+                # A `TypedDict` has copies of the items of its bases, which may be in other modules.
+                home = self._namespace_of(getattr(annotation, "__forward_module__", None) or "")
+                parts[name] = self.analyse(annotation, home or scope, variables, spans.get(name))
+            if body and (constructor := body.definitions.get("__init__")):
+                for store in body.stores(constructor):
+                    own = self.analyse(store.annotation or Any, namespace, variables, store.span)
+                    if any(part.has_bounds or part.warnings for part in own.walk()):
+                        parts.setdefault(store.name, own)
+        return hint
 
-def _limits(metadata: Iterable[object]) -> Iterable[tuple[str, PyObject]]:
-    for bound in metadata:
-        if isinstance(bound, GroupedMetadata):
-            yield from _limits(bound)
-        elif isinstance(bound, BaseMetadata):
-            yield from ((name, getattr(bound, name)) for name in _LIMITS if hasattr(bound, name))
+
+def _is_open(hint: TypeHint) -> bool:
+    """Return whether a value may have a class, or direct parts, that the hint does not describe."""
+    cls = hint.cls
+    if hint.options or hint.literals or hint.keys or issubclass(cls, _SCALARS):
+        return False
+    if is_dataclass(cls):
+        return bool(cls.__subclasses__())
+    return not (issubclass(cls, Collection) and (hint.arguments or hint.attributes))
 
 
 def is_compound(hint: TypeHint) -> bool:
@@ -135,8 +248,7 @@ def is_compound(hint: TypeHint) -> bool:
 def is_immutable(hint: TypeHint, enclosing: tuple[type, ...] = ()) -> bool:
     """Return whether a hint admits only scalars, and tuples, frozen sets and records of them."""
     cls, parts = hint.cls, (*hint.options, *hint.arguments, *hint.attributes.values())
-    is_scalar = issubclass(cls, int | str | float | bytes | Sort | Enum | types.NoneType)
-    if is_scalar or hint.literals is not None or cls in enclosing:
+    if issubclass(cls, _SCALARS) or hint.literals is not None or cls in enclosing:
         return True
     if hint.options:
         return all(is_immutable(option, enclosing) for option in hint.options)
@@ -149,6 +261,13 @@ def is_immutable(hint: TypeHint, enclosing: tuple[type, ...] = ()) -> bool:
 
 def finite_values(hint: TypeHint, enclosing: tuple[type, ...] = ()) -> list[PyObject] | None:
     """Return all values of a hint, in any order, or `None` if there are too many to list."""
+    values = _candidates(hint, enclosing)
+    if values is None or not hint.limits:
+        return values
+    return [value for value in values if is_within_bounds(value, hint.outermost)]
+
+
+def _candidates(hint: TypeHint, enclosing: tuple[type, ...]) -> list[PyObject] | None:
     cls = hint.cls
     if hint.literals is not None:
         return [*hint.literals]

@@ -246,6 +246,8 @@ class Stepper:
             elif self.error is None:
                 place = f"a value that {body.__name__} stores"
                 self.error = describe_type_error(error, error.obj, error.type, place)
+        elif isinstance(error, choice_enumeration.OutOfBounds):
+            self.error = self.error or str(error)
         elif isinstance(error, TypeError):
             self.journal.is_exact = False
         elif self.error is None:
@@ -463,6 +465,7 @@ class TrackedState:
         program = self._program
         for field in program.module.fields:
             value = attrgetter(field.name)(source)
+            self._check_hint(field.name, value)
             self._fields.data[field.name] = self._fields.adopt(field.name, value)
         self.instance = self._new_object(program.spec_class, "")
         self.instance.__dict__ = self._fields.data
@@ -491,12 +494,22 @@ class TrackedState:
             return property(partial(fields.data.get, name), setter.__set__)
         return setter
 
+    def _check_hint(self, name: str, value: object) -> None:
+        if violation := self._program.bound_violation(name, value):
+            raise choice_enumeration.OutOfBounds(violation)
+
     def commit(self) -> list[Write]:
         """End a transaction, and return its writes.
 
-        Raises: `TypeMismatch` if a value is outside its type; the caller then rolls back.
+        Raises: `TypeMismatch` or `OutOfBounds`; the caller then rolls back.
         """
-        dirty = self.journal.dirty
+        dirty, fields = self.journal.dirty, self._fields
+        for name in self._program.field_hints:
+            if name in (fields.saved or ()) or any(
+                _contains(fields.data[name], node) for node in dirty
+            ):
+                # This journals a read of the whole field, on which the step's success depends.
+                self._check_hint(name, deepcopy(fields[name]))
         for node in dirty:
             try:
                 node.normalise()

@@ -64,6 +64,12 @@ class InstanceFactory:
         self._blank_class: PyObject = state_proxies.lookalike_subclass(
             program.spec_class, state_proxies.repr_attributes(self._shape)
         )
+        self._valid_ids = {
+            index: set[int]()
+            for index, table in enumerate(self._fields)
+            if table.name in program.field_hints
+        }
+        """For each field with bounds beyond its type, the values known to be within them."""
         if program.module.normalised:
             self.shifts = ShiftNormaliser(program, self._fields)
 
@@ -94,6 +100,8 @@ class InstanceFactory:
         except TypeMismatch:
             raise self._out_of_bounds_error(instance) from None
         after = tuple(value_ids)
+        if self._valid_ids:
+            self._check_hints(after, instance)
         return after if self.shifts is None or after == state else self.shifts.normalise(after)
 
     def state_after_init(self, instance: PyObject) -> InternedState:
@@ -110,7 +118,16 @@ class InstanceFactory:
             state = tuple(field.intern(fields[field.name]) for field in self._fields)
         except TypeMismatch:
             raise self._out_of_bounds_error(instance) from None
+        self._check_hints(state, instance)
         return state if self.shifts is None else self.shifts.normalise(state, is_initial=True)
+
+    def _check_hints(self, state: InternedState, instance: PyObject) -> None:
+        for index, valid in self._valid_ids.items():
+            if state[index] not in valid:
+                name = self._fields[index].name
+                if violation := self._program.bound_violation(name, attrgetter(name)(instance)):
+                    raise OutOfBounds(violation)
+                valid.add(state[index])
 
     def state_from_start(self, start: State) -> InternedState:
         """Return the state of an `@init` that gives the declared fields these values."""
@@ -139,7 +156,7 @@ class InstanceFactory:
             if self._codecs.is_speculative and not exceeds_bound:
                 raise Misspeculation from None
             return describe_type_error(error, obj, table.type, table.name)
-        return None
+        return self._program.bound_violation(table.name, obj)
 
     def to_values(self, state: InternedState) -> State:
         return tuple(

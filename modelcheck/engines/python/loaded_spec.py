@@ -11,6 +11,7 @@ from operator import attrgetter
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, Protocol
 
+from modelcheck.engines.python.value_conversion import format_object
 from modelcheck.ir.claims import ROLES
 from modelcheck.ir.module import Typed
 from modelcheck.lang import Disabled, Spec, all_of
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.python.transition_system import TransitionSystem
     from modelcheck.ir.module import Claim
     from modelcheck.ir.values import Value
-    from modelcheck.runtime.description import ActionGuards
+    from modelcheck.runtime.description import ActionGuards, TypeHint
     from modelcheck.runtime.searches import Rejection, Site
     from modelcheck.runtime.structure import PyObject
     from modelcheck.semantics.trace import State
@@ -118,8 +119,24 @@ class Program:
     """Each `try` whose handlers the IR lacks, and which must therefore not run them."""
     is_speculative: bool = False
     """Whether a value that the types cannot hold raises `Misspeculation`."""
-    outdated_module: Callable[[], Typed] | None = None
-    """Returns the untransformed module that an earlier release searched, to recognise its store."""
+    outdated_modules: Callable[[], Iterable[Typed]] = tuple
+    """Yields the untransformed modules that earlier releases searched, to recognise a store."""
+    field_hints: Mapping[str, TypeHint] = field(default_factory=dict[str, "TypeHint"], repr=False)
+    """The hints of the compiled fields that have bounds beyond their types."""
+    argument_hints: Mapping[str, Mapping[int, TypeHint]] = field(default_factory=dict, repr=False)
+    """Likewise for the parameters of each method, by position."""
+
+    def bound_violation(self, name: str, obj: object) -> str | None:
+        """Describe how the value of a field is outside its entry in `field_hints`, if it is."""
+        if name not in self.field_hints:
+            return None
+        from modelcheck.bounds import first_violation  # start-up time
+
+        return first_violation(obj, self.field_hints[name], name, format_object)
+
+    def admits(self, name: str, arguments: Iterable[object]) -> bool:
+        """Return whether the arguments of a method are within its `argument_hints`."""
+        return name not in self.argument_hints or _are_within(arguments, self.argument_hints[name])
 
     def method(self, name: str) -> Callable[..., object]:
         """Return the method with this IR name, as a function of the spec's instance."""
@@ -128,9 +145,10 @@ class Program:
         if self.runtime is not None:
             return self.runtime.method(name)
         path, _, last = name.rpartition(".")
+        hints = self.argument_hints.get(name)
         if not path:
             function: Callable[..., object] = getattr(self.spec_class, last)
-            return _with_vacuous_result(function, function)
+            return _with_vacuous_result(restricted(function, hints), function)
         component = attrgetter(path)
 
         # Attribute its exceptions to the spec's own file.
@@ -139,7 +157,31 @@ class Program:
             return getattr(component(instance), last)(*arguments)
 
         cls = next((part.cls for part in self.components if part.path == path), None)
-        return _with_vacuous_result(call_on_component, getattr(cls, last, None))
+        return _with_vacuous_result(restricted(call_on_component, hints), getattr(cls, last, None))
+
+
+def _are_within(arguments: Iterable[object], hints: Mapping[int, TypeHint]) -> bool:
+    from modelcheck.bounds import is_within_bounds  # start-up time
+
+    return all(is_within_bounds(obj, hints[n]) for n, obj in enumerate(arguments) if n in hints)
+
+
+def restricted(
+    function: Callable[..., Any], hints: Mapping[int, TypeHint] | None, *, is_domain: bool = False
+) -> Callable[..., Any]:
+    """Disable a method, or empty a parameter's domain, for arguments that are outside `hints`."""
+    if not hints:
+        return function
+
+    @wraps(function)
+    def checked(instance: object, *arguments: object) -> object:
+        if _are_within(arguments, hints):
+            return function(instance, *arguments)
+        if is_domain:
+            return ()
+        raise Disabled
+
+    return checked
 
 
 def _with_vacuous_result(call: Callable[..., object], method: object) -> Callable[..., object]:

@@ -1,12 +1,14 @@
-"""Annotations: evaluation, aliases, forward references, generic bases and open parts."""
+"""Annotations: evaluation, aliases, forward references, bounds, generic bases and open parts."""
 
 from __future__ import annotations
 
 import ast
+import builtins
+import re
 import sys
 import types
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache, partial
 from types import CodeType, FunctionType
 from typing import (
@@ -47,6 +49,7 @@ else:
 
 _CACHE_SIZE: Final = 512
 """Number of compiled annotations cached."""
+_QUALIFIER: Final = re.compile(r"(\w+\.)?(Final|ClassVar|TypeAlias)\b")
 _BUILTIN_TYPE_NAMES: Final = ("bool", "dict", "frozenset", "int", "list", "set")
 
 _ARITIES: Final[tuple[tuple[object, int], ...]] = (
@@ -64,8 +67,29 @@ def evaluated_annotations(
         namespace: Mapping[str, object] = owner.__globals__
     else:
         namespace = module.namespace if module else loaded.external_namespace(owner.__module__)
-    names = {**namespace, **_type_parameters(owner, namespace)}
+    names = annotation_scope(owner, namespace)
     return {name: evaluate_annotation(raw, names) for name, raw in raw_annotations(owner).items()}
+
+
+def annotation_scope(
+    owner: type | Callable[..., object], namespace: Mapping[str, object]
+) -> dict[str, object]:
+    """Return the names that the annotations of a class or function in `namespace` can use.
+
+    A class's constants and nested classes hide globals, as they do when annotations are evaluated
+    eagerly.  Its fields and methods do not, so that `date: date = ...` and `def set` do no harm.
+    """
+    names = {**namespace, **_type_parameters(owner, namespace)}
+    cls = owner if isinstance(owner, type) else namespace.get(owner.__qualname__.rpartition(".")[0])
+    if isinstance(cls, type):
+        annotations = raw_annotations(cls)
+        for name, value in vars(cls).items():
+            if hasattr(type(value), "__get__") or hasattr(builtins, name):
+                continue
+            is_field = name in annotations and not name.isupper()
+            if name not in names or not is_field or _QUALIFIER.match(str(annotations[name])):
+                names[name] = value
+    return names
 
 
 def returns_formula(function: object, loaded: LoadedFile) -> bool:
@@ -177,6 +201,40 @@ def _map_arguments(annotation: object, transform: Callable[[object], object]) ->
         return annotation
     generic: Any = Union if origin is types.UnionType else origin
     return generic[mapped]
+
+
+# --- Read the metadata of `Annotated`.
+
+
+def may_have_bounds(annotation: object) -> bool:
+    """Return whether an annotation has a `Literal` or metadata, outside the classes it names."""
+    metadata = getattr(annotation, "__metadata__", ())
+    if get_origin(annotation) is Literal or any(type(item) is not GhostMark for item in metadata):
+        return True
+    return any(map(may_have_bounds, get_args(annotation)))
+
+
+def read_metadata(metadata: Iterable[object]) -> Iterator[tuple[object, tuple[str, Any] | None]]:
+    """Yield each item that restricts values, with its limit, or `None` if it is not a bound.
+
+    Groups are expanded: `Len(1)` gives `MinLen(1)` with `("min_length", 1)`.
+    Strings, units and other documentation are skipped.
+    """
+    import annotated_types as at  # slow to load
+
+    names = {at.Ge: "ge", at.Gt: "gt", at.Le: "le", at.Lt: "lt", at.MultipleOf: "multiple_of"}
+    names |= {at.MinLen: "min_length", at.MaxLen: "max_length"}
+    for item in metadata:
+        if isinstance(item, at.GroupedMetadata) and not isinstance(item, type):
+            yield from read_metadata(item)
+        elif name := next((name for cls, name in names.items() if isinstance(item, cls)), None):
+            yield item, (name, getattr(item, name))
+        elif type(item).__name__ not in {"Unit", "Doc", "DocInfo", "deprecated"}:
+            # Other libraries use validators, the same names, or a list of `annotated_types`.
+            parts = (getattr(item, part, None) for part in (*names.values(), "func", "pattern"))
+            is_foreign = callable(item) or any(part is not None for part in parts)
+            if is_foreign or getattr(item, "metadata", None) or isinstance(item, at.BaseMetadata):
+                yield item, None
 
 
 # --- Normalise annotations: parse forward references and desugar `type` statements.

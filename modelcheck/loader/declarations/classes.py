@@ -144,6 +144,15 @@ class ClassBody:
         """The last `def` of each name."""
         return {node.name: node for node in self.statements if isinstance(node, ast.FunctionDef)}
 
+    @property
+    def annotation_spans(self) -> dict[str, Span]:
+        """Where each annotated attribute is declared."""
+        return {
+            self.mangled(node.target.id): self.module.source.span(node.target)
+            for node in self.node.body
+            if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Name)
+        }
+
     def mangled(self, name: str) -> str:
         """Return the attribute that `name` means in this class."""
         is_private = name.startswith("__") and not name.endswith("__")

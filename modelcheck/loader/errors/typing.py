@@ -79,6 +79,19 @@ class UnevaluableAnnotation(LikelyMistake):
     instead: str = "define or import its names at the top of the file, outside `if TYPE_CHECKING:`"
 
 
+class UncheckedBound(Diagnostic):
+    """An annotation restricts its values in a way that no engine checks."""
+
+    code = "MC232"
+    severity = "warning"
+    message_template = "{bound} is not checked: {why}"
+    help_template = "{instead}"
+
+    bound: str
+    why: str
+    instead: str = "state it in an `@invariant`, or for a parameter in a `require`"
+
+
 class TypeMismatch(NotCompilable):
     """An expression does not have the expected type."""
 

@@ -25,6 +25,7 @@ REPLACEMENTS: Final = {
 
 _HOME_MODULES: Final = {
     **dict.fromkeys(("Ge", "Gt", "Interval", "Le", "Lt", "MaxLen"), "annotated_types"),
+    **dict.fromkeys(("MinLen", "MultipleOf"), "annotated_types"),
     **dict.fromkeys(("Annotated", "Final", "NamedTuple", "TypeAlias"), "typing"),
     **dict.fromkeys(("ClassVar", "Generic", "Literal", "Optional", "TypeVar", "Union"), "typing"),
     **dict.fromkeys(("Any", "Self", "TypedDict"), "typing"),

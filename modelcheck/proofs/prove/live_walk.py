@@ -30,12 +30,13 @@ from modelcheck.crosscheck.work_limit import NO_VALUE, WorkMeter
 from modelcheck.engines.python.value_conversion import (
     describe_exception,
     to_declared_value,
+    to_object,
     to_value,
 )
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Range
 from modelcheck.ir.module import Action, Claim
-from modelcheck.ir.stmt import Parameter
+from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value, format_value
 from modelcheck.runner.cross_check import interpret_call, spec_file
@@ -65,6 +66,7 @@ class LiveWalk:
         `listed` is the list form of a spec in relational form.  It follows every step.
         """
         self.module, self._is_large = spec.loaded.module, is_large
+        self._program = spec.program
         self.random = Random(0)  # noqa: S311  # for reproducible samples
         self.meter = WorkMeter()
         self.steps: list[Step] = []
@@ -132,6 +134,9 @@ class LiveWalk:
             if not old or old[index] != live.fields[index] or old[index] == OPAQUE:
                 state[index] = to_declared_value(live.field(field.name), field.type)
                 error = error or domains.bounds_violation(state[index], field.type, field.name)
+                if error is None and field.name in self._program.field_hints:
+                    obj = to_object(state[index], field.type, self._program.classes)
+                    error = self._program.bound_violation(field.name, obj)
         return Step(move.action, binding, _choices(call.chosen), tuple(state), error)
 
     def _interpret(self, live: LiveInstance, call: Call, binding: Binding) -> Step:
@@ -244,7 +249,13 @@ class LiveWalk:
                 row.append((parameter.name, value))
             if len(row) == len(parameters) and tuple(row) not in seen:
                 seen.add(tuple(row))
-                yield tuple(value for _, value in row), is_declared
+                if self._admits(action.function, row):
+                    yield tuple(value for _, value in row), is_declared
+
+    def _admits(self, function: Function, binding: Sequence[tuple[str, Value]]) -> bool:
+        program, pairs = self._program, zip(binding, function.parameters, strict=True)
+        objects = (to_object(value, slot.type, program.classes) for (_, value), slot in pairs)
+        return program.admits(function.name, objects)
 
     def _domain(self, parameter: Parameter, env: Env) -> Sequence[Value]:
         """Return the values that the guard which declares `parameter` admits in `env`."""
@@ -279,7 +290,8 @@ class LiveWalk:
         is_all = prod(map(cardinality, types)) <= limit
         sample = (map(self._random_value, types) for _ in range(limit))
         rows = product(*map(self._values, types)) if is_all else sample
-        return [tuple(zip(names, row, strict=True)) for row in rows], is_all
+        bindings = (tuple(zip(names, row, strict=True)) for row in rows)
+        return [binding for binding in bindings if self._admits(claim.function, binding)], is_all
 
     def evaluate(self, claim: Claim, binding: Binding) -> bool | str | None:
         """Return a claim's value after the last step, or its error; `None` if it has neither."""

@@ -9,6 +9,7 @@ claim that is not inductive from one on which the solver gave up or ran out of t
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -17,9 +18,11 @@ from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import enforced
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.loader.spec_file import LoadedFile
+from modelcheck.proofs import budgets
 from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.parametric.model_sizes import ModelSizes
 from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
+from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.counterexamples import assumptions_hold
 from modelcheck.proofs.prove.cross_check import Formulas, walk_encodings
 from modelcheck.proofs.prove.errors import ContradictedProofError
@@ -27,13 +30,14 @@ from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.relational_form import form_for_proof
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
-from modelcheck.proofs.prove.side_conditions.field_bounds import LemmaSearch
+from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds, LemmaSearch
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
 class Reproof(NamedTuple):
@@ -94,6 +98,13 @@ def _reprove(
             goals = [*names, EVALUATION] if lacks_evaluation else names
             (proved, undecided, axioms, _), formulas = _prove_claims(spec, goals, deadline, for_all)
             lemmas, proved = proved - {*goals, EVALUATION}, proved & {*goals, EVALUATION}
+            if (
+                EVALUATION in goals
+                and EVALUATION not in proved
+                and restores_evaluation(limits.bounds)
+            ):
+                proved |= {EVALUATION}
+                undecided = {name: why for name, why in undecided.items() if name != EVALUATION}
             if EVALUATION in proved and (hidden := limits.order.hidden_error) is not None:
                 proved -= {EVALUATION}
                 if hidden.reason is not Reason.UNKNOWN:
@@ -118,6 +129,25 @@ def _reprove(
     undecided = {name: undecided[name] for name in names if name in undecided}
     reasons = tuple((name, limits.bounds.describe()) for name in names if name in void)
     return Reproof(proved & {*names}, undecided, axioms, reasons)
+
+
+def restores_evaluation(bounds: FieldBounds) -> bool:
+    """Prove `evaluation` by a search or with inferred lemmas, if the spec's steps check bounds.
+
+    Release 0.3.0 ignored those bounds, so its certificates and manifests have no lemmas for them.
+    """
+    spec, for_all, deadline = bounds.spec, bounds.for_all, bounds.deadline
+    if not spec.loaded.field_hints:
+        return False
+    # A search runs the class, so it says nothing about the limits of an encoding.
+    if bounds.hold_in_search() and not EncodingLimits(spec, for_all, deadline).may_be_reached:
+        return True
+    with suppress(ConfigError, SpecError, InvalidLemmaError, CancelledError):
+        if bounds.search_lemmas is not None:
+            budget = deadline.with_processor_budget(budgets.BOUNDS_S)
+            spec = add_lemmas(spec, bounds.search_lemmas(spec, for_all, [EVALUATION], budget))
+            return EVALUATION in _prove_claims(spec, [EVALUATION], deadline, for_all)[0].proved
+    return False
 
 
 def _prove_claims(

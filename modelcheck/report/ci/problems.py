@@ -79,7 +79,10 @@ def collect_problems(outcome: Outcome) -> tuple[Problem, ...]:
 
     A passing spec has only warnings, about vacuous claims, dead stores and uncompiled code.
     """
-    warnings = (problem_from_diagnostic(outcome.spec, store) for store in dead_stores(outcome))
+    own = outcome.warnings if outcome.declared is None else ()  # a variant would repeat them
+    warnings = (
+        problem_from_diagnostic(outcome.spec, found) for found in (*own, *dead_stores(outcome))
+    )
     return (*verdict_problems(outcome), *warnings, *_python_tier_problems(outcome))
 
 

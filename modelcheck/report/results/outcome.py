@@ -101,6 +101,8 @@ class Outcome:
     graph: StateGraph | None = field(default=None, repr=False)
     """The state graph, if it was requested."""
     history_notes: tuple[HistoryNote, ...] = ()
+    warnings: tuple[Diagnostic, ...] = ()
+    """The warnings about its declarations."""
     has_siblings: bool = False
     """Whether the command checks other specs of the same file, so that a report needs a title."""
 

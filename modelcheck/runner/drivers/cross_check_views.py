@@ -265,6 +265,7 @@ class EngineView:
         if function is None:  # another search has checked it, for every monotonic value
             raise Undecidable
         rows = claim_bindings(function, self._program)
+        rows = [row for row in rows if self._program.admits(name, row)]
         return [tuple(to_plain(to_value(obj), self._classes) for obj in row) for row in rows]
 
     @cached_property
@@ -300,6 +301,12 @@ class EngineView:
         if program.runtime is None:
             function = next(claim.function for claim in self._module.claims if claim.name == name)
             columns = [enumerate_objects(p.type, program.classes) for p in function.parameters]
+            for position, hint in program.argument_hints.get(name, {}).items():
+                from modelcheck.bounds import is_within_bounds  # start-up time
+
+                columns[position] = [
+                    obj for obj in columns[position] if is_within_bounds(obj, hint)
+                ]
         elif rows := program.runtime.bindings(name):
             columns = [[*dict.fromkeys(column)] for column in zip(*rows, strict=True)]
             if prod(map(len, columns)) != len(rows):  # a guard relates the parameters

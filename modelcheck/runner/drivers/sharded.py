@@ -55,7 +55,9 @@ from modelcheck.semantics.results.verdict import (
     Symmetry,
 )
 
-_OUTDATED_NOTE: Final = "searching again: the release that wrote the store may have missed steps"
+_OUTDATED_NOTE: Final = (
+    "searching again: the release that wrote the store may have missed steps or errors"
+)
 
 
 def check_sharded(
@@ -79,7 +81,10 @@ def check_sharded(
         folder = None
         if native.store is not None:
             identity = store_identity(module, names, is_symmetric=native.uses_symmetry)
-            identity = replace(identity, outdated=cache(partial(_outdated_module, program)))
+            outdated = cache(
+                lambda: [_as_searched(old, program) for old in program.outdated_modules()]
+            )
+            identity = replace(identity, outdated=outdated)
             folder = resources.enter_context(StoreFolder.open(native.store, identity))
             if folder.was_outdated:
                 deadline.report(lambda at: Progress(0, 0, 0, 0, at, _OUTDATED_NOTE, Sharding()))
@@ -130,12 +135,10 @@ def check_sharded(
     return merge_results(result, liveness), is_shared_bit_set
 
 
-def _outdated_module(program: Program) -> Module:
+def _as_searched(whole: Module, program: Program) -> Module:
     """Return the module that an earlier release searched in place of the program's."""
     module = program.module
-    if program.outdated_module is None:
-        return module
-    whole, kept = program.outdated_module(), module.claim_kinds()
+    kept = module.claim_kinds()
     outdated = replace(
         whole,
         claims=tuple(claim for claim in whole.claims if claim.name in kept),

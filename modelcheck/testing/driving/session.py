@@ -163,7 +163,8 @@ def _typed_bindings(program: Program, index: int) -> Iterable[tuple[object, ...]
         return program.runtime.bindings(function.name) or ()
     if any((function.name, parameter.name) in program.domains for parameter in function.parameters):
         return ()
-    return all_bindings(function, program.classes)
+    rows = all_bindings(function, program.classes)
+    return [row for row in rows if program.admits(function.name, row)]
 
 
 # --- The text of a failure, and of what a passing test has covered.

@@ -107,7 +107,8 @@ CASES = {
     "long_tuple": case(
         "Annotated[tuple[Small, ...], MaxLen(1)]",
         "Annotated[tuple[Large, ...], MaxLen(2)]",
-        "(0, 3)",
+        "(3,)",
+        "(0, 1)",
     ),
     "list": case(
         TAGGED,

@@ -180,6 +180,10 @@ class LoweringContext:
     records_in_progress: tuple[type, ...] = ()
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
+    may_need_bound_checks: bool = False
+    """Whether an annotation may say more than its type: see `rewrites.bound_checks`."""
+    guarded_parameters: set[tuple[str, str]] = field(default_factory=set[tuple[str, str]])
+    """The parameters whose values come from a guard, each after the name of its method."""
     has_monotonic_sorts: bool = False
     monotonic_calls: dict[str, Span] = field(default_factory=dict[str, Span])
     """The first call such as `Round(0)` of each monotonic sort, by its name."""

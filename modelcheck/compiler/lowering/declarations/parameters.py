@@ -114,8 +114,8 @@ class _SignatureBuilder:
         """The guards of a claim that every value of its parameters' types passes."""
 
     def build(self) -> Signature:
-        method = self.method
-        declared = declared_parameter_types(method, self.scope.context)
+        method, context = self.method, self.scope.context
+        declared = declared_parameter_types(method, context)
         domains: dict[str, guard_domains.GuardDomain] = {}
         small = {name: type_ for name, type_ in declared.items() if type_ and is_small(type_)}
         is_too_large = prod(map(cardinality, small.values())) > MAX_BINDINGS
@@ -129,6 +129,9 @@ class _SignatureBuilder:
                 bounded = self._bound_by_guard(name, type_, domains[name])
                 if bounded is None and self.role is not Role.ACTION:
                     self._reject_state_dependent(name, type_, domains[name])
+            if bounded is not None:
+                context.guarded_parameters.add((method.qualified_name, name))
+                context.may_need_bound_checks |= type_ not in (None, bounded)
             self.signature.types[name] = bounded or self._enumerable(name, type_)
         if domains and self.role is not Role.ACTION:
             guarded = {name: x for name, x in domains.items() if is_too_large or name not in small}

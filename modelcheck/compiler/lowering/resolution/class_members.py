@@ -50,6 +50,7 @@ from modelcheck.loader.declarations.annotations import (
     is_constant_annotation,
     is_ghost,
     is_open,
+    may_have_bounds,
 )
 from modelcheck.loader.declarations.component_defaults import default_errors, default_stores
 from modelcheck.loader.declarations.rules import check_role, replaced_method_error
@@ -401,6 +402,7 @@ class _MemberCollector:
         )
         if is_open(annotation):
             self.instance.inferred_fields.add(name)
+            self.context.may_need_bound_checks |= may_have_bounds(annotation)
             type_ = self.context.inference.fields.get(path, type_)
             if is_partial_type(type_):
                 self.context.report(missing_annotation_error(type_, name, span))

@@ -193,18 +193,17 @@ class _TypeAnalyser:
             raise LoweringError(replace(diagnostic, instead=hint) if hint else diagnostic)
         if get_origin(annotation) is Annotated:
             base, *metadata = get_args(annotation)
-            return self._apply_bounds(base, _flatten_metadata(metadata))
+            return self._apply_bounds(base, metadata)
         return self._analyse_without_bounds(annotation)
 
     def _apply_bounds(self, base: object, metadata: list[object]) -> Type:
-        from annotated_types import Ge, Gt, Le, Lt, MaxLen  # slow to load
-
         result = self._analyse_without_bounds(base)
-        low = max(self._inclusive_bounds(metadata, Ge, Gt, 1), default=None)
-        high = min(self._inclusive_bounds(metadata, Le, Lt, -1), default=None)
-        length = min(self._inclusive_bounds(metadata, MaxLen, None, 0), default=None)
-        if self.context.loaded.defers_order_checks and _has_ignored_bound(result, metadata):
-            raise self._unsupported(base, "only the Python tier checks this bound")
+        limits = [limit for _, limit in type_annotations.read_metadata(metadata)]
+        low = max(self._inclusive_bounds(limits, ge=0, gt=1), default=None)
+        high = min(self._inclusive_bounds(limits, le=0, lt=-1), default=None)
+        length = min(self._inclusive_bounds(limits, max_length=0), default=None)
+        if not all(limit and _is_part_of_type(limit, result) for limit in limits):
+            self.context.may_need_bound_checks = True
         if isinstance(result, ty.IntType) and (low is not None or high is not None):
             special_types.check_unbounded(result, self.span)
             if low is not None and high is not None and low > high:
@@ -225,25 +224,20 @@ class _TypeAnalyser:
             return replace(result, max_count=high, is_count_declared=True)
         return result
 
-    def _inclusive_bounds(
-        self, metadata: list[object], kind: type[object], strict: type[object] | None, step: int
-    ) -> list[int]:
-        """Return the inclusive bounds of one kind, adding `step` to strict ones.
+    def _inclusive_bounds(self, limits: list[tuple[str, Any] | None], **offsets: int) -> list[int]:
+        """Return the limits that have these names, made inclusive by their offsets.
 
         `True` and `1.0` count as the integers they equal: `typing` caches equal annotations, so
         this one may have been written in another file.
         """
         bounds: list[int] = []
-        for constraint in metadata:
-            if not isinstance(constraint, (kind, strict) if strict else kind):
+        for name, bound in filter(None, limits):
+            if name not in offsets:
                 continue
-            (bound,) = (
-                getattr(constraint, field.name) for field in fields(cast("Any", constraint))
-            )
             if not isinstance(bound, int | float) or bound != int(bound):
                 problem = "the bounds of a type must be integers"
                 raise LoweringError(typing_errors.InvalidBounds(problem, span=self.span))
-            bounds.append(int(bound) + (step if strict and isinstance(constraint, strict) else 0))
+            bounds.append(int(bound) + offsets[name])
         return bounds
 
     def _analyse_without_bounds(self, annotation: object) -> Type:
@@ -550,6 +544,10 @@ class _TypeAnalyser:
         if isinstance(known := self._registered_type(cls), ty.RecordType):
             return known
         inferred = self.context.inference.record_fields
+        for declared in hints.values():  # A join and inference both drop bounds.
+            is_inexact = len(declared) > 1 or any(map(type_annotations.is_open, declared))
+            if is_inexact and any(map(type_annotations.may_have_bounds, declared)):
+                self.context.may_need_bound_checks = True
         with self._analysing_fields(cls):
             parts = tuple(
                 (name, reduce(assignable_join, map(self.analyse, annotations)))
@@ -614,28 +612,13 @@ def _are_same_length_tuples(left: Type, right: Type) -> bool:
     return len(names) > 1 and names[0] == names[1]
 
 
-def _has_ignored_bound(type_: Type, metadata: Iterable[object]) -> bool:
-    """Return whether the Python tier checks a bound that `type_` cannot express."""
-    from annotated_types import Ge, Gt, Le, Lt, MaxLen, MinLen  # slow to load
-
-    expressed: tuple[type, ...] = ()
-    if isinstance(type_, ty.IntType):
-        expressed = (Ge, Gt, Le, Lt)
-    elif isinstance(type_, ty.ListType) or type_ == ty.STR:
-        expressed = (MaxLen,)
-    elif isinstance(type_, ty.BagType):
-        expressed = (Le, Lt)
-    bounds = (item for item in metadata if isinstance(item, Ge | Gt | Le | Lt | MaxLen | MinLen))
-    return not all(isinstance(bound, expressed) for bound in bounds)
-
-
-def _flatten_metadata(metadata: Iterable[object]) -> list[object]:
-    from annotated_types import GroupedMetadata  # slow to load
-
-    flat: list[object] = []
-    for constraint in metadata:
-        if isinstance(constraint, GroupedMetadata):
-            flat.extend(constraint)
-        else:
-            flat.append(constraint)
-    return flat
+def _is_part_of_type(limit: tuple[str, Any], type_: Type) -> bool:
+    """Return whether `_apply_bounds` expresses a limit in `type_`, which has no bounds yet."""
+    name, _ = limit
+    if isinstance(type_, ty.BagType):
+        return name in {"le", "lt"} or limit == ("ge", 0)
+    if isinstance(type_, ty.ListType):
+        return name == "max_length" and type_.max_length is None
+    if type_ == ty.STR:
+        return name == "max_length"
+    return type_ == ty.INT and name in {"ge", "gt", "le", "lt"}

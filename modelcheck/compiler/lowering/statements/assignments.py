@@ -26,7 +26,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, If, LocalPlace, Place, Stmt, root_place
 from modelcheck.ir.types import Type
-from modelcheck.loader.declarations.annotations import evaluate_annotation, is_open
+from modelcheck.loader.declarations.annotations import evaluate_annotation, is_open, may_have_bounds
 from modelcheck.loader.errors.expressions import InvalidAssignmentTarget, UnpackMismatch
 from modelcheck.loader.syntax.leading_guards import names_in
 from modelcheck.passes.expr_properties import may_choose, strip_narrowing
@@ -304,7 +304,10 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     Raises: `LoweringError` if the target is not a local or the type is unsupported.
     """
     is_field = isinstance(node.target, ast.Attribute) and scope.writable_instance(node.target.value)
-    if node.value and (is_field or is_open(_evaluate_local_annotation(node.annotation, scope))):
+    annotation = _evaluate_local_annotation(node.annotation, scope)
+    if is_field and may_have_bounds(annotation):  # The field may have its type from another store.
+        scope.context.may_need_bound_checks = True
+    if node.value and (is_field or is_open(annotation)):
         return _lower_single_assignment(node.target, node.value, scope, node)
     if not isinstance(node.target, ast.Name):
         hint = "declare the field in the class body, as `name: Type`"
@@ -314,7 +317,6 @@ def lower_annotated_assignment(node: ast.AnnAssign, scope: Scope) -> list[Stmt]:
     name = node.target.id
     lvalues.check_assignable_name(name, scope, node.target)
     span = scope.span(node.annotation)
-    annotation = _evaluate_local_annotation(node.annotation, scope)
     variables = scope.instance.type_arguments if scope.self_name else None
     type_ = erased_type(annotation, scope.context, span, variables)
     if node.value is None:

@@ -25,6 +25,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from types import FrameType
 from typing import Final, NamedTuple, TextIO
 
+from modelcheck.bounds import is_within_bounds
 from modelcheck.engines.python.choice_enumeration import ActionContext
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.heap import Heap, Node
@@ -109,13 +110,15 @@ class Options:
             return cached
         if hint is not None:
             objects = [*map(hint.as_argument, objects)]
+            if any(member.limits for member in hint.members):
+                objects = [obj for obj in objects if is_within_bounds(obj, hint.outermost)]
             nodes = [heap.freeze(obj, 0) for obj in objects]
         # Equal immutable members are one option; equal mutable ones differ by identity. The `id` is
         # negated so that it is never a node.
         distinct = {
             node if node in heap.immutable else -id(obj): (node, heap.immutable.get(node, obj))
             for node, obj in zip(nodes, objects, strict=True)
-            if hint is None or (hint.matches_shape(obj) and not hint.excludes_integer(obj))
+            if hint is None or hint.matches_shape(obj)
         }
         pairs = sorted(distinct.values(), key=lambda pair: (heap.key(pair[0]), pair[0]))
         objects, counts = [obj for _, obj in pairs], Counter[Node]()

@@ -32,10 +32,11 @@ from copy import deepcopy
 from functools import cached_property
 from typing import Final, NoReturn, TypeAlias
 
+from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.choice_enumeration import InstanceFactory, InternedState, OutOfBounds
 from modelcheck.engines.python.tier import aliasing
-from modelcheck.engines.python.tier.bounds import BoundsChecker, NodeBounds, has_bounds
+from modelcheck.engines.python.tier.bounds import NodeBounds
 from modelcheck.engines.python.tier.entries import Entries, Probe
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
 from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
@@ -112,7 +113,7 @@ class _Layout:
         self.slots: dict[str, Slot] = {}
         for name in (*description.fields, *description.hidden):
             hint = description.fields.get(name)
-            bounded = hint if hint is not None and has_bounds(hint, set()) else None
+            bounded = hint if hint is not None and hint.has_bounds else None
             mask = spec.order_mask(description.cls, name)
             self.slots[name] = Slot(prefix + name, name, mask, bounded, hint is None, path)
         names = {"", *(base.__name__ for base in description.cls.__mro__)}
@@ -469,7 +470,8 @@ class PythonTierInstances(InstanceFactory):
         """Check a value of a field.  Raises: `OutOfBounds`."""
         if slot.hint is not None and not self._node_bounds.are_valid((node,), slot.hint):
             found = self._bounds.violations(self.heap.thawers[node](), slot.hint, slot.name)
-            raise OutOfBounds(min(found))  # the order of a set's members varies
+            if first := min(found, default=None):  # the order of a set's members varies
+                raise OutOfBounds(first)
         slot.within_bounds.add(node)
 
     def field_violation(self, field: int, obj: PyObject) -> str | None:

@@ -21,10 +21,11 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from functools import cached_property, partial
-from math import prod
+from math import lcm, prod
 from operator import attrgetter
 from typing import NoReturn
 
+from modelcheck.bounds import BoundsChecker, is_within_bounds
 from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, Transition
 from modelcheck.engines.python import transition_system
 from modelcheck.engines.python.choice_enumeration import (
@@ -38,7 +39,6 @@ from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.parameter_values import TooManyValues
 from modelcheck.engines.python.tier import claims
 from modelcheck.engines.python.tier.bindings import Binding, Callee
-from modelcheck.engines.python.tier.bounds import BoundsChecker
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.transition_system import ActionPredicates
 from modelcheck.engines.python.value_conversion import format_object, to_value
@@ -272,7 +272,8 @@ class HintedValues(ParameterValues):
         self.has_guard_domain = callable(domain.values)
         self.scalars = hint.cls if issubclass(hint.cls, Sort) else None
         if (bounds := hint.integer_bounds) is not None and hint.literals is None:
-            self.scalars = range(bounds[0], bounds[1] + 1)
+            step = lcm(*(int(limit) for name, limit in hint.limits if name == "multiple_of"))
+            self.scalars = range(bounds[0] + -bounds[0] % step, bounds[1] + 1, step)
         self.recognises = self._is_scalar
 
     def _is_scalar(self, value: PyObject) -> bool:
@@ -288,6 +289,9 @@ class HintedValues(ParameterValues):
             # Any other value may pass only if it is out of bounds, so that this is reported.
             if self.bound_violation(value) is None:
                 return ()
+        is_member = self.has_guard_domain and self.scalars is None
+        if is_member and not is_within_bounds(value, self._hint.outermost):
+            return ()
         admits = self._hint.matches_shape if self.has_guard_domain else self._hint.admits_argument
         return [value] if admits(value) else ()
 

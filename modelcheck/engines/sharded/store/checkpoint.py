@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import fields, replace
 from typing import Any, Final
 
@@ -206,16 +206,16 @@ class StoreIdentity:
     module: Module
     properties: frozenset[str] | None
     is_symmetric: bool
-    outdated: Callable[[], Module] | None = None
-    """Returns the same spec as an earlier release lowered it, which may have missed steps."""
+    outdated: Callable[[], Iterable[Module]] = tuple
+    """Returns the same spec as earlier releases lowered it, which may have missed errors."""
 
     def outdated_as(self, stored: Mapping[str, Any]) -> StoreIdentity | None:
-        """Return the identity with the outdated module, if only that has the stored digest."""
+        """Return the identity with an outdated module, if only that has the stored digest."""
         digest = stored["digest"]
-        if self.outdated is None or digest == module_digest(self.module):
+        if digest == module_digest(self.module):
             return None
-        module = self.outdated()
-        return replace(self, module=module) if digest == module_digest(module) else None
+        matching = (module for module in self.outdated() if digest == module_digest(module))
+        return next((replace(self, module=module) for module in matching), None)
 
     def to_json(self) -> dict[str, Any]:
         return {

@@ -56,6 +56,11 @@ LemmaSearch: TypeAlias = Callable[[PreparedSpec, tuple[str, ...], list[str], Dea
 """Proposes methods for a spec, its symbolic parameters and some claims.  It is not trusted."""
 
 _TABLES: Final = "the range of a lookup table"
+_CHECKS: Final = "the bounds that steps check, such as `MinLen` and `MultipleOf`"
+"""These fail like any error (`rewrites.bound_checks`), which has no successor if sorts are fixed.
+
+So there, any error counts as an overflow.  They are dropped together, and with any other bound.
+"""
 
 
 class _Round(NamedTuple):
@@ -94,7 +99,7 @@ class FieldBounds:
             return set()
         if pending := names - self._stands.keys():
             follow = any(self._follow_from({*proved, *lemmas}, encoding) for encoding in encodings)
-            self._are_proved = follow or self._hold_in_search()
+            self._are_proved = follow or self.hold_in_search()
             if self._are_proved:
                 return set()
             standing = self._prove_again(pending)
@@ -131,10 +136,13 @@ class FieldBounds:
         # The formulas of `@init` read no state, and some state satisfies the claims.
         steps = (encoding.init_transition, *encoding.transitions)
         overflows = disj_all(conj(step.completes, neg(conj(*step.fits.values()))) for step in steps)
+        if self.spec.loaded.field_hints:
+            overflows = disj_all([overflows, *(step.raises for step in steps)])
         answer = context.make_solver().check(encoding.domain, *context.state_invariants, overflows)
         return isinstance(answer, Unsat)
 
-    def _hold_in_search(self) -> bool:
+    def hold_in_search(self) -> bool:
+        """Return whether an exhaustive search of the only model finds no evaluation error."""
         if not self.for_all and can_enumerate(self.spec):
             with suppress(ConfigError, SpecError):
                 deadline = time_share(self.deadline, 0.5).with_processor_budget(budgets.BOUNDS_S)
@@ -162,6 +170,7 @@ class FieldBounds:
         """Drop bounds until the rest are proved; return the claims that stand, and the spec."""
         fields = self.spec.loaded.module.fields
         droppable = {name for each in fields for name in single_bounds(each.type, each.name)}
+        droppable.add(_CHECKS)
         with suppress(ConfigError, SpecError):  # a spec may have no encoding without its bounds
             while True:
                 dropped = spec.loaded.file.unproved_bounds
@@ -198,9 +207,9 @@ class FieldBounds:
         if names and (limited_loops(spec.loaded.module) or order.may_lose_step):
             names = set()
         system, solver = context.system, context.make_solver()
-        starts = _overflows(system, [system.init_transition])
+        starts = _overflows(spec, system, [system.init_transition])
         broken = {name for name in starts if not isinstance(solver.check(starts[name]), Unsat)}
-        overflows = _overflows(system, system.transitions)
+        overflows = _overflows(spec, system, system.transitions)
         goals = [Goal(name, neg(formula)) for name, formula in overflows.items()]
         goals += k_induction.named_goals(system, names)
         proved = side_proofs.prove_side_goals(context, goals, self.max_k)
@@ -228,11 +237,15 @@ def _enumerated_types(spec: PreparedSpec) -> Iterator[tuple[str, str, Type]]:
                 yield owner.name, parameter.name, parameter.type
 
 
-def _overflows(system: SymbolicSystem, steps: Sequence[Transition]) -> dict[str, Formula]:
+def _overflows(
+    spec: PreparedSpec, system: SymbolicSystem, steps: Sequence[Transition]
+) -> dict[str, Formula]:
     """Encode for each field, each single bound and the tables that one of `steps` exceeds it."""
     cases: dict[str, list[Formula]] = defaultdict(list)
     for step in steps:
         cases[_TABLES].append(conj(step.raises, disj_all(step.table_misses)))
+        if spec.loaded.field_hints:
+            cases[_CHECKS].append(step.raises)
         for name, type_, value in step.written:
             cases[f"the bounds of `{name}`"].append(conj(step.completes, neg(step.fits[name])))
             for bound, only in single_bounds(type_, name).items():

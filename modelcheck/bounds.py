@@ -1,0 +1,145 @@
+"""Check the bounds and literals that annotations declare; the classes in them are not enforced.
+
+`BoundsChecker` defines what a violation is.  It walks an object and its `TypeHint` together, and
+describes each part that is out of bounds.  If `counts` is a list of integers in 0..3, then `[1, 4]`
+gives "counts[1] is 4, outside 0..3".  The parts of an object of another class are not checked.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections import Counter, deque
+from collections.abc import Callable, Container, Iterator, Mapping, Sized
+from enum import Enum
+from numbers import Real
+from types import ModuleType, NoneType
+from typing import Final
+
+from modelcheck.ir.values import written_name
+from modelcheck.lang import Component, Spec
+from modelcheck.lang.order import is_a
+from modelcheck.lang.sorts import Sort
+from modelcheck.runtime.description import TypeHint
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.frozen import frozen
+
+_ANY: Final = TypeHint()
+_ATOMS: Final = (int, str, float, NoneType, Enum, Sort, ModuleType, Spec, Component)
+_COMPARISONS: Final = {"ge": operator.ge, "gt": operator.gt, "le": operator.le, "lt": operator.lt}
+
+
+def is_within_bounds(obj: PyObject, hint: TypeHint) -> bool:
+    return first_violation(obj, hint, "", lambda _: "") is None
+
+
+def first_violation(
+    obj: PyObject, hint: TypeHint, place: str, show: Callable[[PyObject], str]
+) -> str | None:
+    """Describe a part of `obj` that is out of bounds: the same one in any order of its sets."""
+    return min(BoundsChecker(show, (), set()).violations(obj, hint, place), default=None)
+
+
+@frozen
+class BoundsChecker:
+    """Describes the violations in an object, formatting values with `show`."""
+
+    show: Callable[[PyObject], str]
+    interned: Container[int]
+    """The `id`s of objects that never change and stay alive, whose results may be remembered."""
+    valid: set[tuple[int, int]]
+    """The `id`s of such an object and of a hint that it satisfies."""
+
+    def violations(self, obj: PyObject, hint: TypeHint, place: str) -> Iterator[str]:
+        """Describe the parts of `obj`, which is named `place`, that are out of bounds."""
+        if (id(obj), id(hint)) in self.valid:
+            return
+        found = [*self._violations(obj, hint, place)]
+        if not found and id(obj) in self.interned:
+            self.valid.add((id(obj), id(hint)))
+        yield from found
+
+    def _violations(self, obj: PyObject, hint: TypeHint, place: str) -> Iterator[str]:
+        show = self.show
+        has_parts = hint.arguments or hint.items or hint.attributes or hint.cls is Counter
+        yield from _limit_violations(obj, hint.limits, place, show)
+        if hint.records:
+            yield from self._record_violations(obj, hint.records, place, set())
+        if hint.options:
+            options = [option for option in hint.members if option.describes(obj)]
+            found = [next(self.violations(obj, option, place), None) for option in options]
+            if None not in found:  # A union is violated only if each option of that class is.
+                yield from filter(None, found)
+        elif hint.literals is not None and obj not in hint.literals:
+            yield f"{place} is {show(obj)}, not one of {', '.join(map(show, hint.literals))}"
+        elif has_parts and hint.admits_class_of(obj):
+            for part, part_hint, name in _parts(obj, hint, place, show):
+                yield from self.violations(part, part_hint, name)
+
+    def _record_violations(
+        self, obj: PyObject, records: Mapping[type, TypeHint], place: str, seen: set[int]
+    ) -> Iterator[str]:
+        """Check each instance of `records` within `obj` against the hint of its class."""
+        if id(obj) in seen or is_a(obj, _ATOMS) or callable(obj):
+            return
+        seen.add(id(obj))
+        if (own := records.get(type(obj))) is not None:
+            yield from self.violations(obj, own, place)
+        names = getattr(obj, "__dict__", None) or getattr(type(obj), "__match_args__", ())
+        untyped = TypeHint(arguments=(_ANY,), attributes=dict.fromkeys(names, _ANY))
+        for part, _, name in _parts(obj, untyped, place, self.show):
+            yield from self._record_violations(part, records, name, seen)
+
+
+def _parts(
+    obj: PyObject, hint: TypeHint, place: str, show: Callable[[PyObject], str]
+) -> Iterator[tuple[PyObject, TypeHint, str]]:
+    """Yield the attributes and contents of an object, each with its hint and its place."""
+    for name, inner in hint.attributes.items():
+        if name.isdecimal() and int(name) < len(obj):  # an item of a tuple of fixed length
+            yield obj[int(name)], inner, f"{place}[{name}]"
+        elif hasattr(obj, name):
+            yield getattr(obj, name), inner, f"{place}.{written_name(name)}"
+    first, second, *_ = (*hint.arguments, _ANY, _ANY)
+    if is_a(obj, Counter):
+        obj, second = _without_zeros(obj), hint.counts
+    for key, inner in hint.items.items():
+        if key in obj:
+            yield obj[key], inner, f"{place}.{key}"
+    if is_a(obj, Mapping):
+        for key, item in obj.items():
+            yield key, first, f"a key of {place}"
+            yield item, second, f"{place}[{show(key)}]"
+    elif is_a(obj, (set, frozenset)) and hint.arguments:
+        yield from ((member, first, f"a member of {place}") for member in obj)
+    elif is_a(obj, (list, tuple, deque)) and hint.arguments:
+        yield from ((item, first, f"{place}[{n}]") for n, item in enumerate(obj))
+
+
+def _without_zeros(counter: Counter[PyObject]) -> dict[PyObject, int]:
+    return {element: count for element, count in counter.items() if count}
+
+
+def _limit_violations(
+    obj: PyObject,
+    limits: tuple[tuple[str, PyObject], ...],
+    place: str,
+    show: Callable[[PyObject], str],
+) -> Iterator[str]:
+    if limits and is_a(obj, Counter):
+        obj = _without_zeros(obj)
+    for name, limit in limits:
+        if name in _COMPARISONS:
+            if is_a(obj, Real) and not _COMPARISONS[name](obj, limit):
+                yield f"{place} is {show(obj)}, outside {_interval(dict(limits))}"
+        elif name == "multiple_of" and is_a(obj, Real) and obj % limit:
+            yield f"{place} is {show(obj)}, not a multiple of {limit}"
+        elif name == "max_length" and is_a(obj, Sized) and len(obj) > limit:
+            yield f"{place} has {len(obj)} elements, more than the {limit} it may have"
+        elif name == "min_length" and is_a(obj, Sized) and len(obj) < limit:
+            yield f"{place} has {len(obj)} elements, fewer than the {limit} it must have"
+
+
+def _interval(limits: dict[str, PyObject]) -> str:
+    low = f"{limits['gt']}<" if "gt" in limits else limits.get("ge", "")
+    high = f"<{limits['lt']}" if "lt" in limits else limits.get("le", "")
+    return f"{low}..{high}"

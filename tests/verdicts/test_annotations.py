@@ -1,0 +1,283 @@
+"""An annotation means the same on both tiers, in every kind of method and in every command."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from textwrap import dedent, indent
+
+import pytest
+
+from modelcheck.cli.main import run
+from modelcheck.compiler.rewrites import bound_checks
+from modelcheck.crosscheck.bounds import DeclaredBounds
+
+PRELUDE = """\
+from __future__ import annotations
+from dataclasses import dataclass
+from enum import Enum
+from typing import *
+from collections import Counter, OrderedDict
+from annotated_types import Ge, Interval, Le, MaxLen, MinLen, MultipleOf, Predicate, Unit
+from modelcheck import *
+class Node(Symmetric, size=2): ...
+N = 2
+Small = Annotated[int, Interval(ge=0, le=3)]
+Even = Annotated[int, MultipleOf(2)]
+SmallEven = Annotated[Small, MultipleOf(2)]
+"""
+TIERS = pytest.mark.parametrize("tier", ["", "ratio: float = 0.5"], ids=["compiled", "python"])
+
+
+@pytest.fixture(autouse=True)
+def _in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "200")
+
+
+def write(*members: str, top: str = "") -> None:
+    body = indent("\n".join(map(dedent, members)), "    ")
+    Path("spec.py").write_text(f"{PRELUDE}{dedent(top)}\nclass S(Spec):\n{body}\n")
+
+
+def mc(command: str) -> int:
+    verb, *options = command.split()
+    return run([verb, "spec.py::S", *options])
+
+
+def step(body: str, parameters: str = "") -> str:
+    return f"@action\ndef step(self, {parameters}):\n{indent(body, '    ')}"
+
+
+RECORDS = """
+    @dataclass(frozen=True)
+    class Base: ...
+    @dataclass(frozen=True)
+    class Child(Base):
+        n: Even
+    class Ping(TypedDict):
+        n: NotRequired[Even]
+"""
+GENERIC = """
+    T = TypeVar("T")
+    @dataclass
+    class Box(Generic[T]):
+        part: T
+    class Cell(Component, Generic[T]):
+        items: set[T]
+        def __init__(self) -> None: self.items = set()
+        def add(self, item: T) -> None: self.items.add(item)
+"""
+VIOLATIONS = {  # the top of the file, the fields, the step and the error
+    "initial state": ("", "x: Even = 1", "pass", "x is 1, not a multiple of 2"),
+    "early return": ("", "x: Even = 0", "self.x = 1\nif self.x: return\nself.x = 0", "x is 1"),
+    "helper": ("", "x: Even = 0\ndef put(self): self.x = 1", "self.put()", "x is 1"),
+    "ghost": ("", "x: Ghost[Even] = 0", "self.x = 1", "x is 1"),
+    "later store": ("", "x = 0", "self.x: Small = 4", "x is 4"),
+    "open type": ("", "x: dict[Small, Any] = {}", "self.x[4] = 1", "a key of x is 4"),
+    "subclass": (RECORDS, "x: Base = Child(0)", "self.x = Child(1)", "x.n is 1"),
+    "optional key": (RECORDS, "x: Ping = {'n': 0}", "self.x['n'] = 1", "x.n is 1"),
+    "generic record": (GENERIC, "x: Box[Even] = Box(0)", "self.x.part = 1", "x.part is 1"),
+    "component": (GENERIC, "x: Cell[Even] = Cell()", "self.x.add(1)", "of x.items is 1"),
+    "tuples": ("", "x: tuple[int] | tuple[int, Even] = (1,)", "self.x = (1, 1)", "x[1] is 1"),
+    "count": ("", "x: Annotated[Counter[int], Ge(2)] = Counter()", "self.x[0] = 1", "x[0] is 1"),
+    "ordered": ("", "x: OrderedDict[int, Even] = OrderedDict()", "self.x[0] = 1", "x[0] is 1"),
+    "class constant": ("M = 9", "M = 1\nx: Annotated[int, Le(M)] = 0", "self.x = 2", "x is 2"),
+}
+
+
+@TIERS
+@pytest.mark.parametrize("name", VIOLATIONS)
+def test_a_value_out_of_bounds_is_named(name: str, tier: str, capsys) -> None:
+    top, fields, body, error = VIOLATIONS[name]
+    write(fields, tier, step(body), top=top)
+    assert mc("check") == 75
+    assert error in capsys.readouterr().out
+
+
+@TIERS
+def test_a_bound_may_be_left_within_a_step(tier: str) -> None:
+    write("x: Even = 0", tier, step("self.x += 1\nself.x = (self.x + 1) % 4"))
+    assert mc("check") == 0
+
+
+@TIERS
+def test_annotations_see_the_constants_of_their_class_but_not_its_methods(tier: str) -> None:
+    members = """
+        MOST = 1
+        x: set[Annotated[int, Le(MOST)]] = {0}
+        def set(self, n): self.x = {n}
+    """
+    write(members, tier, step("self.set(n)", "n: Annotated[int, Interval(ge=0, le=MOST)]"))
+    assert mc("check") == mc("check -p MOST=3") == 0
+
+
+def test_an_annotation_may_name_a_nested_enum() -> None:
+    write(
+        "class Mode(Enum):\n    A = 1\n    B = 2\nx: Mode = Mode.A", step("self.x = m", "m: Mode")
+    )
+    assert mc("check") == 0
+
+
+CLAIMS = """
+    x: Small = 0
+    @action
+    def put(self, n: SmallEven): self.x = n
+    @fair("weak")
+    def puts(self, n: SmallEven) -> bool: return self.x == n
+    @invariant
+    def has_parity(self, n: SmallEven): return (self.x + n) % 2 == 0
+    @temporal
+    def visits(self, n: SmallEven): return eventually(lambda: self.x == n)
+"""
+
+
+@TIERS
+def test_a_bound_restricts_the_parameters_of_claims(tier: str) -> None:
+    write(CLAIMS, tier)
+    assert mc("check --cross-check all") == mc("check --engine python") == 0
+    assert tier or mc("prove --property has_parity") == 0
+    write(CLAIMS, tier, "@cover\ndef odd(self, n: SmallEven): return n == 1")
+    assert mc("check") not in {0, 150, 255}
+
+
+@TIERS
+def test_a_domain_is_not_evaluated_for_an_excluded_argument(tier: str) -> None:
+    fields = "x: dict[Small, set[Small]] = {0: {1}, 2: {1}}"
+    write(fields, tier, step("require(m in self.x[n])", "n: SmallEven, m: int"))
+    assert mc("check") == 0
+    assert tier or mc("bmc --max-depth 1") in {0, 20}
+
+
+@TIERS
+def test_an_action_without_valid_arguments_is_disabled(tier: str) -> None:
+    write("x: int = 0", tier, step("require(n == 1)", "n: SmallEven"))
+    assert mc("check") == 11
+
+
+@TIERS
+def test_a_mapping_must_keep_the_bounds_of_the_abstract_spec(tier: str, capsys) -> None:
+    top = "class A(Spec):\n    y: Even = 0\n    @action\n    def go(self): self.y = 2"
+    mapping = "@refines(A)\ndef maps(self, a: A) -> None: a.y = self.x"
+    write("x: int = 0", tier, step("self.x = 1"), mapping, top=top)
+    assert mc("check") == 75
+    assert "y is 1, not a multiple of 2" in capsys.readouterr().out
+
+
+@TIERS
+@pytest.mark.parametrize(("numbers", "conforms"), [([0, 0], True), ([0, 2], False), ([1], False)])
+def test_a_log_conforms_only_within_the_bounds(
+    numbers: list[int], conforms: bool, tier: str
+) -> None:
+    clear = "@action\ndef clear(self): self.x.clear()"
+    write(
+        "x: Annotated[set[int], MaxLen(1)] = set()",
+        tier,
+        clear,
+        step("self.x.add(n)", "n: SmallEven"),
+    )
+    events = [*({"action": "step", "n": n} for n in numbers), {"action": "clear"}]
+    Path("log.jsonl").write_text("".join(f"{json.dumps(event)}\n" for event in events))
+    code = mc("conform log.jsonl")
+    assert code == 0 if conforms else code not in {0, 2, 150, 255}
+
+
+FOREIGN = "@dataclass(frozen=True)\nclass Field:\n    gt: int"
+
+
+@TIERS
+def test_only_metadata_that_restricts_values_gets_a_warning(tier: str, capsys) -> None:
+    metadata = "'bytes', Unit('B'), Predicate(lambda n: n > 0), MaxLen(1), Field(gt=5)"
+    write(f"x: Annotated[int, {metadata}] = 0", tier, step("pass"), top=FOREIGN)
+    assert mc("check") == 0
+    lines = [line for line in capsys.readouterr().err.splitlines() if "warning[MC232]" in line]
+    assert [line.split("`")[1].split("(")[0] for line in lines] == ["Field", "MaxLen", "Predicate"]
+
+
+def test_an_annotation_that_cannot_be_evaluated_gets_a_warning(capsys) -> None:
+    top = """
+        if TYPE_CHECKING:
+            from limits import Tries
+        class Job:
+            tries: Tries = 0
+    """
+    write("x: Job = Job()", step("self.x.tries = 3"), top=top)
+    assert mc("check") == 0
+    assert "is not checked: name 'Tries' is not defined" in capsys.readouterr().err
+
+
+def ignore_bounds(patch: pytest.MonkeyPatch) -> None:
+    """Lower specs as release 0.3.0 did."""
+    patch.setattr(bound_checks, "with_bound_checks", lambda spec, _: spec)
+
+
+def test_the_cross_check_notices_a_bound_that_the_engines_ignore(monkeypatch, capsys) -> None:
+    write("x: list[Even] = []", step("self.x = [1]"))
+    ignore_bounds(monkeypatch)
+    assert mc("check") != 0
+    assert "out of bounds" in "".join(capsys.readouterr())
+
+
+@pytest.mark.parametrize(("value", "code"), [(2, 0), (1, 75)])
+def test_a_store_with_unchecked_states_is_searched_again(value: int, code: int) -> None:
+    write("x: Even = 0", step(f"self.x = {value}"))
+    with pytest.MonkeyPatch.context() as patch:
+        ignore_bounds(patch)
+        assert mc("check --store states --cross-check off") == 0
+    assert mc("check --store states --cross-check off") == code
+
+
+@pytest.mark.parametrize("options", ["", "--for-all Node"])
+@pytest.mark.parametrize("increment", [1, 2])
+def test_an_earlier_certificate_stands_if_the_bounds_hold(increment: int, options: str) -> None:
+    claim = "@invariant\ndef natural(self): return self.x >= 0"
+    write("x: Even = 0", step(f"self.x += {increment}", "n: Node"), claim)
+    with pytest.MonkeyPatch.context() as patch:
+        ignore_bounds(patch)
+        patch.setattr(DeclaredBounds, "admits", lambda *_: True)
+        assert mc(f"prove {options} --certificate proof.json") == 0
+    assert run(["prove", "--recheck", "proof.json"]) == (0 if increment == 2 else 2)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("options", ["", "--for-all Node"])
+def test_an_earlier_proof_stands_if_a_bound_needs_a_lemma(options: str) -> None:
+    fields = "x: Annotated[set[Node], MaxLen(1)] = set()\nbusy: bool = False"
+    write(fields, step("require(not self.busy)\nself.x.add(n)\nself.busy = True", "n: Node"))
+    with pytest.MonkeyPatch.context() as patch:
+        ignore_bounds(patch)
+        assert mc(f"prove {options} --certificate proof.json") == 0
+    assert run(["prove", "--recheck", "proof.json"]) == 0
+
+
+@pytest.mark.parametrize("options", ["", "--for-all Node", "--for-all N"])
+def test_a_proof_does_not_assume_a_checked_bound(options: str) -> None:
+    members = """
+        x: Annotated[int | None, Le(900)] = 0
+        @invariant
+        def false(self): return self.x is None or self.x <= 900
+        @invariant
+        def true(self): return self.x is None or self.x >= 0
+    """
+    write(members, step("require(N > 0)\nif self.x is not None: self.x += 1", "n: Node"))
+    assert mc(f"prove {options} --property false") == 20
+    assert mc(f"prove {options} --property true") == 0
+
+
+@pytest.mark.parametrize(
+    "members",
+    [
+        ("x: Annotated[set[Small], MinLen(N // 90)] = {0}", step("self.x = {1}")),
+        ("x: Annotated[set[Small], MaxLen(90 - N)] = {0}", step("self.x = {1}")),
+        ("x: Annotated[int, MultipleOf(N // 90 + 2)] = 0", step("self.x = 2")),
+        ("M = 90 - N\nx: Annotated[int, Le(M)] = 0", step("self.x = 2")),
+        ("x: int = 0", step("assert n != 3", "n: Annotated[Small, MultipleOf(N // 90 + 2)]")),
+    ],
+)
+@pytest.mark.parametrize("options", ["N", "N,Node"])
+def test_a_bound_that_depends_on_a_constant_is_not_proved_for_all(
+    members, options: str, capsys
+) -> None:
+    write(*members, "owner: Node | None = None\n@assume\ndef positive(self): return N > 0")
+    code = mc(f"prove --for-all {options}")
+    assert code in {2, 20, 75} or "bounds are dropped" in capsys.readouterr().out
