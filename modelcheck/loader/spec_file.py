@@ -155,6 +155,8 @@ class LoadedFile:
     """The bounds that a proof has the compiler ignore, as `ir.named_bounds` names them."""
     has_dropped_bounds: bool = False
     """Whether a proof for every size has removed bounds, so that parameters may be unbounded."""
+    has_outdated_bounds: bool = False
+    """Whether to generalise bounds as 0.3.0 did, only to recognise its certificates."""
     drops_guard_members: bool = False
     """Whether to lower guards as an earlier release did, only to recognise what it stored."""
     omits_bound_checks: bool = False

@@ -306,6 +306,7 @@ def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:
         unproved_bounds=original.unproved_bounds,
         has_dropped_bounds=original.has_dropped_bounds,
         omits_bound_checks=original.omits_bound_checks,
+        has_outdated_bounds=original.has_outdated_bounds,
         drops_guard_members=original.drops_guard_members,
         omits_handlers=original.omits_handlers,
         presumed_integers=original.presumed_integers,

@@ -11,6 +11,7 @@ import gc
 import inspect
 import re
 import sys
+import typing
 from collections.abc import Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import field, replace
@@ -80,9 +81,9 @@ class Dependencies:
     arbitrary: Mapping[str, ast.expr]
     sizes: Mapping[str, Expr]
 
-    def parameters_in(self, node: ast.AST) -> frozenset[str]:
-        """Return the symbolic parameters that `node` may depend on."""
-        return _symbolic_dependencies(node, self.by_name)
+    def parameters_in(self, *nodes: ast.AST) -> frozenset[str]:
+        """Return the symbolic parameters that `nodes` may depend on."""
+        return frozenset[str]().union(*(_symbolic_dependencies(x, self.by_name) for x in nodes))
 
 
 def _symbolic_dependencies(node: ast.AST, by_name: DependencyMap) -> frozenset[str]:
@@ -93,23 +94,25 @@ def _symbolic_dependencies(node: ast.AST, by_name: DependencyMap) -> frozenset[s
 
 
 def analyse_dependencies(
-    source: SourceFile,
+    file: LoadedFile,
     symbolic: tuple[str, ...],
-    integers: Mapping[str, int],
-    modules: Mapping[str, Mapping[str, object]],
     sorts: Mapping[str, SortType],
     defaults: AbstractSet[Span],
 ) -> Dependencies:
-    """Find what depends on the `symbolic` parameters in the file `source`.
+    """Find what depends on the `symbolic` parameters in `file`.
 
-    `integers` has the module's integer globals, `modules` the namespaces of the user's modules, and
-    `sorts` the symbolic parameters that are sorts. `defaults` locates those that are compiled as
+    `sorts` has those that are sorts. `defaults` locates the defaults that are compiled as
     assignments in `@init`, and so are skipped like function bodies.
     """
-    tree = type_annotations.normalise_annotations(parse(source))
+    tree = type_annotations.normalise_annotations(parse(file.source))
     by_name = _transitive_dependencies(tree, symbolic)
-    visitor = _DependencyVisitor(source, tree, by_name, symbolic, modules, sorts, defaults)
-    return visitor.analyse(integers)
+    visitor = _DependencyVisitor(file.source, tree, by_name, symbolic, file, sorts, defaults)
+    return visitor.analyse({name: x for name, x in file.namespace.items() if type(x) is int})
+
+
+def evaluate_in(file: LoadedFile, node: ast.expr) -> object:
+    """Return the value of a part of an annotation, or an `InvalidAnnotation`."""
+    return type_annotations.evaluate_annotation(ast.unparse(node), file.namespace)
 
 
 def _transitive_dependencies(tree: ast.Module, symbolic: tuple[str, ...]) -> DependencyMap:
@@ -141,7 +144,7 @@ class _DependencyVisitor:
     tree: ast.Module
     by_name: DependencyMap
     symbolic: tuple[str, ...]
-    modules: Mapping[str, Mapping[str, object]]
+    file: LoadedFile
     sorts: Mapping[str, SortType]
     defaults: AbstractSet[Span]
 
@@ -167,7 +170,7 @@ class _DependencyVisitor:
                     if self._is_sort_element(value, api):
                         continue
                     expression = arithmetic.lower(value)
-                    if _is_type_alias(statement) and name not in integers:
+                    if _may_be_alias(statement) and self._is_type(value, aliases):
                         aliases[name] = value
                     elif name in quotas:
                         arbitrary[name] = value
@@ -207,6 +210,29 @@ class _DependencyVisitor:
             sizes,
         )
 
+    def _is_type(self, node: ast.expr, aliases: Mapping[str, ast.expr]) -> bool:
+        """Return whether `node` is the same type at every size, apart from what constrains it."""
+        match node:
+            case _ if not _symbolic_dependencies(node, self.by_name):
+                return True
+            case ast.Name(name):
+                return name in aliases or isinstance(self.file.namespace.get(name), type)
+            case ast.BinOp(left, ast.BitOr(), right):
+                parts = [left, right]
+            case ast.Tuple(items) | ast.List(items):
+                parts = items
+            case ast.Subscript(head, arguments):
+                generic, parts = evaluate_in(self.file, head), [head, arguments]
+                if generic is typing.Annotated and isinstance(arguments, ast.Tuple):
+                    parts = [head, arguments.elts[0]]
+                elif generic is typing.Literal:
+                    parts = [head]
+                elif typing.get_origin(evaluate_in(self.file, node)) is None:
+                    return False
+            case _:
+                return False
+        return all(self._is_type(part, aliases) for part in parts)
+
     def _is_arbitrary(
         self, value: ast.expr, lowered: Expr | None, arbitrary: Mapping[str, ast.expr]
     ) -> bool:
@@ -242,7 +268,8 @@ class _DependencyVisitor:
         for statement in self.tree.body:
             names = _changed_names(statement)
             if isinstance(statement, ast.ImportFrom) and names == ["*"]:
-                names = [*self.modules.get(statement.module or "", {})]
+                module = self.file.imported.get(statement.module or "")
+                names = [*module.namespace] if module else []
             for name in names:
                 if name in seen and name in self.by_name and name not in _REFLECTION:
                     yield self._unsupported_dependency(f"`{name}`", statement, self.by_name[name])
@@ -339,7 +366,7 @@ def format_names(names: frozenset[str]) -> str:
     return quote_names(sorted(names))
 
 
-def _is_type_alias(statement: ast.AnnAssign | ast.Assign) -> bool:
+def _may_be_alias(statement: ast.AnnAssign | ast.Assign) -> bool:
     if isinstance(statement, ast.AnnAssign):
         return "TypeAlias" in ast.unparse(statement.annotation)
     return isinstance(statement.value, ast.Subscript)
@@ -525,9 +552,7 @@ def _compiled_defaults(loaded: LoadedFile, module: Module) -> Iterator[ast.expr]
         for statement in node.body:
             match statement:
                 case ast.AnnAssign(ast.Name(name), annotation, ast.expr() as value):
-                    declared = type_annotations.evaluate_annotation(
-                        ast.unparse(annotation), loaded.namespace
-                    )
+                    declared = evaluate_in(loaded, annotation)
                     is_known = not isinstance(declared, type_annotations.InvalidAnnotation)
                     is_field = is_known and not type_annotations.is_constant_annotation(declared)
                 case ast.Assign([ast.Name(name)], value):

@@ -9,6 +9,9 @@ This is sound because CPython never reads a bound.  The bound of a stored value 
 an evaluation error, and that of a parameter limits the arguments that are tried.  Without them,
 the spec has every trace that it had, and a claim is made for every argument that it had.  So what
 is proved holds of the original, except that `evaluation` no longer says that these bounds are kept.
+
+A parameter that has lost a bound still ranges over its type.  The domain that its guard gives would
+omit the arguments for which the code before the guard raises.
 """
 
 from __future__ import annotations
@@ -16,32 +19,46 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from typing import Final
 
+from annotated_types import Ge, Gt, Interval, Le, Len, Lt, MaxLen, MinLen, MultipleOf
+
+from modelcheck.compiler.lowering.core.enumerable import may_be_small
+from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.module import Module
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import BagType, Type
 from modelcheck.loader.errors.parametric import UnsupportedDependency
+from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.traversal import unqualified_name
-from modelcheck.proofs.parametric.dependency_analysis import Dependencies, source_snippet
+from modelcheck.proofs.parametric.dependency_analysis import (
+    Dependencies,
+    evaluate_in,
+    source_snippet,
+)
 from modelcheck.proofs.parametric.user_locations import user_location
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.span import SourceFile, Span
 
+_DROPPABLE: Final = (Interval, Ge, Gt, Le, Lt, Len, MinLen, MaxLen, MultipleOf)
+"""The metadata that only restricts values.  Any other is refused if it is dependent."""
+
 
 def dependent_bounds(
-    tree: ast.Module, dependencies: Dependencies
+    file: LoadedFile, dependencies: Dependencies
 ) -> Iterator[ast.expr | ast.keyword]:
     """Yield the dependent calls in the metadata of `Annotated`; of an `Interval`, such ends."""
-    for node in ast.walk(tree):
+    for node in ast.walk(file.tree):
         match node:
             case ast.Subscript(head, ast.Tuple([_, *metadata])) if (
                 unqualified_name(head) == "Annotated"
             ):
                 for call in (item for item in metadata if isinstance(item, ast.Call)):
                     parts = call.keywords if unqualified_name(call.func) == "Interval" else [call]
-                    yield from filter(dependencies.parameters_in, parts)
+                    if type(evaluate_in(file, call)) in _DROPPABLE:
+                        yield from filter(dependencies.parameters_in, parts)
             case _:
                 pass
 
@@ -59,6 +76,12 @@ def blank_bounds(source: SourceFile, bounds: Iterable[ast.expr | ast.keyword]) -
             lines[number - 1] = line[:start] + filler.ljust(end - start) + line[end:]
             filler = ""
     return replace(source, text="\n".join(lines))
+
+
+def has_guarded_scalars(module: Module) -> bool:
+    """Return whether a parameter may range over its guard only because its type is so large."""
+    parameters = (x for action in module.actions for x in action.function.parameters)
+    return any(x.domain and is_bounded(x.type) and may_be_small(x.type) for x in parameters)
 
 
 def reload_without_bounds(spec: PreparedSpec, source: SourceFile) -> PreparedSpec:

@@ -1,19 +1,38 @@
-"""Extract symbolic integer bounds, such as `le=N - F`, from field annotations."""
+"""Extract symbolic integer bounds, such as `le=N - F`, from field annotations.
+
+A type in the IR has the bounds of the declared size.  They come from the field's annotation, and
+from those of the record classes in the type, which the annotation need not name: it may be missing,
+or name a base class.  Each of these bounds is independent of the parameters, symbolic, or refused.
+"""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final, Literal, TypeAlias
 
+from annotated_types import Ge, Gt, Interval, Le, Lt
+
 from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.ir.expr import Arith, ArithOp, Expr
 from modelcheck.ir.module import Bounds, Field, IntBounds, MapBounds, NoSymbolicBounds, RecordBounds
-from modelcheck.ir.types import BagType, IntType, ListType, MapType, RecordType, Type
+from modelcheck.ir.type_relations import erase_bounds, nested_types
+from modelcheck.ir.types import (
+    BagType,
+    IntType,
+    ListType,
+    MapType,
+    RecordType,
+    Type,
+    is_dict_record,
+)
 from modelcheck.loader.errors.parametric import NonCounterField
+from modelcheck.loader.syntax.leading_guards import names_in
 from modelcheck.loader.syntax.traversal import unqualified_name
 from modelcheck.proofs.parametric.dependency_analysis import (
     Dependencies,
+    evaluate_in,
     format_names,
     synthetic_literal,
 )
@@ -28,47 +47,142 @@ _SIDES: Final[dict[str, tuple[_Side, int]]] = {
     "lt": ("high", -1),
 }
 """For each keyword, the end that it bounds and the offset that makes it inclusive."""
+_KEYWORDS: Final[dict[object, str]] = {Ge: "ge", Gt: "gt", Le: "le", Lt: "lt"}
+_MAPS: Final = (
+    "dict",
+    "Dict",
+    "defaultdict",
+    "DefaultDict",
+    "OrderedDict",
+    "Mapping",
+    "MutableMapping",
+)
 
 
-def field_bounds(field: Field, annotation: ast.expr | None, dependencies: Dependencies) -> Bounds:
-    """Return a field's bounds; `annotation` is `None` if the field is declared in another file.
+def field_bounds(
+    spec: LoadedSpec, field: Field, annotation: ast.expr | None, dependencies: Dependencies
+) -> Bounds:
+    """Return a field's bounds; `annotation` is `None` unless a class body in this file has one.
 
     Raises: `LoweringError` (MC344) if they are symbolic and the field is not a counter.
     """
-    return _BoundsExtractor(field, dependencies).extract(annotation, field.type)
+    if annotation is None and not spec.file.has_outdated_bounds:
+        for node in (node for cls in dependencies.classes.values() for node in ast.walk(cls)):
+            if isinstance(node, ast.AnnAssign) and spec.file.source.span(node.target) == field.span:
+                annotation = node.annotation
+    return _BoundsExtractor(spec, field, dependencies).extract(annotation, field.type)
+
+
+def record_annotations(
+    spec: LoadedSpec, type_: Type, dependencies: Dependencies
+) -> Iterator[ast.expr]:
+    """Yield the annotations in this file that may give the records in `type_` their bounds."""
+    for record in (part for part in nested_types(type_) if isinstance(part, RecordType)):
+        for name, node in dependencies.classes.items():
+            cls = spec.file.namespace.get(name)
+            # The type of a `TypedDict` does not name its class.
+            keys = {*getattr(cls, "__required_keys__", ()), *getattr(cls, "__optional_keys__", ())}
+            has_its_keys = is_dict_record(record) and keys >= {key for key, _ in record.fields}
+            if has_its_keys or spec.classes.get(record.name) is cls:
+                yield from (annotation for _, annotation in _declarations(node, dependencies))
+
+
+def _declarations(
+    cls: ast.ClassDef, dependencies: Dependencies
+) -> Iterator[tuple[str | None, ast.expr]]:
+    """Yield the annotations of a record class and its bases, each with its field if it has one."""
+    yield from field_annotations(cls)
+    for node in ast.walk(cls):
+        match node:
+            case ast.AnnAssign(ast.Attribute(attr=name), annotation):
+                yield name, annotation
+            case ast.FunctionDef("__init__", arguments):
+                parameters = (x for x in ast.walk(arguments) if isinstance(x, ast.arg))
+                yield from ((None, x.annotation) for x in parameters if x.annotation)
+            case _:
+                pass
+    for name, base in dependencies.classes.items():
+        if base.lineno < cls.lineno and any(name in names_in(node) for node in cls.bases):
+            yield from _declarations(base, dependencies)
 
 
 @frozen
 class _BoundsExtractor:
+    spec: LoadedSpec
     field: Field
     dependencies: Dependencies
 
     def extract(self, node: ast.expr | None, type_: Type) -> Bounds:
         if node is None or not self.dependencies.parameters_in(node):
-            return _concrete_bounds(type_)
+            return self._implied_bounds(type_)
         match node, type_:
             case ast.Name(id=name), _ if name in self.dependencies.aliases:
                 return self.extract(self.dependencies.aliases[name], type_)
             case ast.Name(id=name), RecordType() if name in self.dependencies.classes:
-                return self._record_bounds(self.dependencies.classes[name], type_)
+                cls = self._class_of(type_) or self.dependencies.classes[name]
+                return self._record_bounds(cls, type_)
             case ast.Subscript(value=head, slice=inner), _ if unqualified_name(head) == "Ghost":
                 return self.extract(inner, type_)
             case ast.Subscript(value=head, slice=ast.Tuple(elts=[base, *metadata])), _ if (
                 unqualified_name(head) == "Annotated"
             ):
                 return self._annotated_bounds(base, metadata, type_)
-            case ast.Subscript(slice=ast.Tuple(elts=[key, value])), MapType():
+            case ast.Subscript(head, ast.Tuple([key, value])), MapType() if unqualified_name(
+                head
+            ) in _MAPS and not self.dependencies.parameters_in(head):
                 is_sort = unqualified_name(key) in self.dependencies.arithmetic.sorts
                 if self.dependencies.parameters_in(key) and not is_sort:
                     raise LoweringError(
                         self._error(f"its key type `{ast.unparse(key)}` {self._depends(key)}")
                     )
+                self._require_concrete(type_.key)
                 return MapBounds(self.extract(value, type_.value))
             case _:
                 raise LoweringError(self._error(f"`{ast.unparse(node)}` {self._depends(node)}"))
 
+    def _implied_bounds(self, type_: Type) -> Bounds:
+        """Return the bounds of a type in which only record classes can depend on a parameter."""
+        match type_:
+            case IntType(low, high):
+                ends = (None if end is None else synthetic_literal(end) for end in (low, high))
+                return IntBounds(*ends)
+            case MapType(key, value):
+                self._require_concrete(key)
+                return MapBounds(self._implied_bounds(value))
+            case RecordType(fields=fields):
+                if not self.spec.file.has_outdated_bounds:
+                    if cls := self._class_of(type_):
+                        return self._record_bounds(cls, type_)
+                    self._require_concrete(type_)
+                return RecordBounds(tuple((key, self._implied_bounds(x)) for key, x in fields))
+            case _:
+                self._require_concrete(type_)
+                return NoSymbolicBounds()
+
+    def _class_of(self, record: RecordType) -> ast.ClassDef | None:
+        cls, namespace = self.spec.classes.get(record.name), self.spec.file.namespace
+        classes = self.dependencies.classes.values()
+        return next((node for node in classes if cls and namespace.get(node.name) is cls), None)
+
+    def _require_concrete(self, type_: Type) -> None:
+        self._reject_dependent(record_annotations(self.spec, type_, self.dependencies))
+
+    def _reject_dependent(self, annotations: Iterable[ast.expr]) -> None:
+        for node in filter(self.dependencies.parameters_in, annotations):
+            reason = f"`{ast.unparse(node)}` in line {node.lineno} {self._depends(node)}"
+            raise LoweringError(self._error(reason))
+
     def _record_bounds(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
         annotations = dict(field_annotations(node))
+        declarations = [*_declarations(node, self.dependencies)]
+        for name, part in type_.fields:
+            if name in annotations or self.spec.file.has_outdated_bounds:
+                continue
+            candidates = [annotation for key, annotation in declarations if key == name]
+            if len(candidates) == 1:
+                annotations[name] = candidates[0]
+            elif part != erase_bounds(part):  # its bounds may come from any of them
+                self._reject_dependent(x for key, x in declarations if key in {name, None})
         return RecordBounds(
             tuple((name, self.extract(annotations.get(name), part)) for name, part in type_.fields)
         )
@@ -106,16 +220,16 @@ class _BoundsExtractor:
         """Yield (keyword, bound) for `Interval(ge=0, le=N)`, `Ge(0)` and the like."""
         match node:
             case ast.Call(func=function, args=[], keywords=keywords) if (
-                unqualified_name(function) == "Interval"
+                evaluate_in(self.spec.file, function) is Interval
             ):
                 for keyword in keywords:
                     if keyword.arg not in _SIDES:
                         raise LoweringError(self._bound_error(keyword))
                     yield keyword.arg, keyword.value
-            case ast.Call(func=function, args=[bound], keywords=[]) if (
-                unqualified_name(function).lower() in _SIDES
+            case ast.Call(func=function, args=[bound], keywords=[]) if side := _KEYWORDS.get(
+                evaluate_in(self.spec.file, function)
             ):
-                yield unqualified_name(function).lower(), bound
+                yield side, bound
             case _:
                 raise LoweringError(self._bound_error(node))
 
@@ -126,8 +240,7 @@ class _BoundsExtractor:
         return NonCounterField(self.field.name, reason, span=self.field.span)
 
     def _depends(self, *nodes: ast.expr) -> str:
-        names = frozenset[str]().union(*(self.dependencies.parameters_in(node) for node in nodes))
-        return f"depends on {format_names(names)}"
+        return f"depends on {format_names(self.dependencies.parameters_in(*nodes))}"
 
 
 def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
@@ -138,17 +251,3 @@ def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
                 yield name, annotation
             case _:
                 pass
-
-
-def _concrete_bounds(type_: Type) -> Bounds:
-    """Return the bounds of a type that has no symbolic parameter."""
-    match type_:
-        case IntType(low, high):
-            ends = (None if end is None else synthetic_literal(end) for end in (low, high))
-            return IntBounds(*ends)
-        case MapType(value=value):
-            return MapBounds(_concrete_bounds(value))
-        case RecordType(fields=fields):
-            return RecordBounds(tuple((name, _concrete_bounds(part)) for name, part in fields))
-        case _:
-            return NoSymbolicBounds()

@@ -32,6 +32,7 @@ from modelcheck.ir.printer.expressions import show_expr
 from modelcheck.ir.traversal import transitive_callees, walk
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import (
+    NEVER,
     BagType,
     ListType,
     MapType,
@@ -65,7 +66,11 @@ from modelcheck.proofs.parametric.dependency_analysis import (
 )
 from modelcheck.proofs.parametric.dropped_bounds import blank_bounds, dependent_bounds
 from modelcheck.proofs.parametric.model_sizes import integer_parameters, quotas
-from modelcheck.proofs.parametric.symbolic_bounds import field_annotations, field_bounds
+from modelcheck.proofs.parametric.symbolic_bounds import (
+    field_annotations,
+    field_bounds,
+    record_annotations,
+)
 from modelcheck.proofs.parametric.user_locations import user_location
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.frozen import frozen
@@ -101,7 +106,7 @@ def analyse_symbolic_parameters(spec: LoadedSpec, names: tuple[str, ...]) -> Sym
     for field in spec.module.fields:
         try:
             annotation = annotations.get(field.name)
-            bounds.append((field.name, field_bounds(field, annotation, dependencies)))
+            bounds.append((field.name, field_bounds(spec, field, annotation, dependencies)))
         except LoweringError as error:
             diagnostics += filter(None, [error.diagnostic])
     diagnostics += _reject_container_options(spec.file, dependencies)
@@ -154,10 +159,7 @@ def _analyse_file_dependencies(
     """
     if diagnostics := [*_check_parameter_names(spec.file, names, sorts)]:
         raise ConfigError(*diagnostics)
-    integers = {name: value for name, value in spec.file.namespace.items() if type(value) is int}
-    modules = {name: module.namespace for name, module in spec.file.imported.items()}
-    defaults = field_defaults(spec.file, spec)
-    dependencies = analyse_dependencies(spec.file.source, names, integers, modules, sorts, defaults)
+    dependencies = analyse_dependencies(spec.file, names, sorts, field_defaults(spec.file, spec))
     domains = _reject_symbolic_claim_domains(spec.file, dependencies)
     used = {named.type.name for named in spec.module.named}
     diagnostics = (
@@ -296,7 +298,7 @@ def _describe_non_integer(parameter: ParameterValue) -> str | None:
 def _local_field_annotations(
     spec: LoadedSpec, dependencies: Dependencies
 ) -> Mapping[str, ast.expr]:
-    """Return the annotations of the fields that are declared in the spec's own file."""
+    """Return the annotations of the fields that class bodies in the spec's own file declare."""
     classes = _own_classes(spec, dependencies)
     return dict(pair for node in classes for pair in field_annotations(node))
 
@@ -340,15 +342,15 @@ def _reject_components(
 
 def _reject_symbolic_domains(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[Diagnostic]:
     actions = {action.name for action in spec.module.actions}
-    claims = {claim.name for claim in spec.module.claims}
+    functions = {x.name: x.function for x in (*spec.module.actions, *spec.module.claims)}
     for node in _own_classes(spec, dependencies):
         for method in node.body:
-            if not isinstance(method, ast.FunctionDef) or method.name not in actions | claims:
+            if not isinstance(method, ast.FunctionDef) or method.name not in functions:
                 continue
+            types = {x.name: x.type for x in functions[method.name].parameters}
             for arg in method.args.args:
-                if arg.annotation is not None and (
-                    parameters := dependencies.parameters_in(arg.annotation)
-                ):
+                records = record_annotations(spec, types.get(arg.arg, NEVER), dependencies)
+                if parameters := dependencies.parameters_in(arg, *records):
                     action_hint = "choose in the body: `k = oneof(range(N + 1))`"
                     claim_hint = "claim it of the state alone: not every value can be tried"
                     hint = action_hint if method.name in actions else claim_hint
@@ -502,7 +504,7 @@ def analyse_unbounded_sorts(spec: LoadedSpec, names: tuple[str, ...]) -> Unbound
     kept = {spec.file.source.span(annotations[name]) for name in counters}
     relaxed, remaining, bounds = spec, dependencies, list[ast.expr | ast.keyword]()
     if any(_reject_dependent_annotations(spec.file, dependencies, kept)):
-        bounds = [*dependent_bounds(spec.file.tree, dependencies)]
+        bounds = [*dependent_bounds(spec.file, dependencies)]
         # Analyse the new text too, so that whatever is still dependent is refused.
         source = blank_bounds(spec.file.source, bounds)
         relaxed = replace(spec, file=replace(spec.file, source=source, tree=parse(source)))
@@ -569,7 +571,7 @@ def _plain_counters(spec: LoadedSpec, dependencies: Dependencies) -> Iterator[tu
         annotation = annotations.get(field.name)
         if annotation is not None and spec.file.source.span(annotation) in dependent:
             with suppress(LoweringError):
-                if is_plain(bounds := field_bounds(field, annotation, dependencies)):
+                if is_plain(bounds := field_bounds(spec, field, annotation, dependencies)):
                     yield field.name, bounds
 
 

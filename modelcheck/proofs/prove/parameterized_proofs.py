@@ -50,7 +50,7 @@ from modelcheck.proofs.induction.k_induction import (
     Proved,
     Refuted,
 )
-from modelcheck.proofs.parametric.dropped_bounds import reload_without_bounds
+from modelcheck.proofs.parametric.dropped_bounds import has_guarded_scalars, reload_without_bounds
 from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts, analyse_unbounded_sorts
 from modelcheck.proofs.proof_form.pipeline import ProofForm, proof_form
 from modelcheck.proofs.prove import counterexamples
@@ -104,7 +104,7 @@ class ParameterizedProver:
     def normal(self) -> NormalModule:
         """The spec in normal form, after checking that it is the same at other sizes."""
         spec, unbounded = self.spec, self._unbounded_sorts
-        if unbounded.dropped_bounds:
+        if unbounded.dropped_bounds or has_guarded_scalars(spec.loaded.module):
             spec = reload_without_bounds(spec, unbounded.source)
         if self.is_trial:
             return self._normalise_without_symbolic_bounds(spec)
@@ -113,7 +113,7 @@ class ParameterizedProver:
             self._normalise_without_symbolic_bounds,
             self.names,
             unbounded.derived,
-            frozenset(),  # no counters to exempt, since their bounds have been erased
+            {},  # no counters, since their bounds have been erased
         )
 
     @cached_property

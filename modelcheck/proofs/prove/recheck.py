@@ -244,6 +244,11 @@ def _outdated_certificates(
     certificate: Certificate, spec: spec_loading.PreparedSpec, deadline: Deadline
 ) -> Iterator[Certificate]:
     """Yield the same inductions as earlier releases wrote them.  These must never be checked."""
+    if certificate.unknowns:
+        file = replace(spec.loaded.file, has_outdated_bounds=True)
+        spec = replace(spec, loaded=replace(spec.loaded, file=file))
+        with suppress(certificate_obligations.InvalidCertificateError, ConfigError):
+            yield _regenerate_certificate(certificate, spec, deadline)[0]
     forms = [spec] if certificate.assumptions else []
     forms += (replace(spec, loaded=form) for form in spec_loading.outdated_forms(spec.loaded))
     for form in forms:

@@ -158,8 +158,7 @@ def _encode_transition_system(
     if for_all:
         unknown = analyse_symbolic_parameters(spec.loaded, for_all)
         derived = (name for name, _ in unknown.definitions)
-        counters = {name for name, _ in unknown.bounds}
-        normal = check_uniform(spec, _normalise_spec, for_all, derived, counters)
+        normal = check_uniform(spec, _normalise_spec, for_all, derived, dict(unknown.bounds))
     elif as_counters:
         unknown = NO_SYMBOLIC_PARAMETERS
         normal = finite_fields.with_inductive_bounds(

@@ -4,8 +4,8 @@ The front end folds, tabulates and unrolls concrete values. A proof for every va
 no symbolic parameter was among them, so the IR may differ only in what a proof replaces: the values
 of symbolic constants, the sizes of symbolic sorts, and the bounds that types derive from them.
 
-`check_uniform` loads the spec again with each parameter changed in turn, to a neighbouring value
-and usually to a distant one, and compares the normal forms node by node.  A reference to the
+`check_uniform` loads the spec again with each parameter changed in turn, to both neighbours
+and usually to a distant value, and compares the normal forms node by node.  A reference to the
 constant `N` is the same node in both, apart from its value, and passes.  A literal 4 that was
 folded from `N + 1` becomes 5, and the spec is refused at that line.  This is a test at a few
 values: it backs up the dependency analysis in `proofs/parametric`, and does not replace it.
@@ -16,12 +16,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from dataclasses import fields, is_dataclass, replace
-from typing import Final, cast
+from typing import cast
 
-from modelcheck.ir.expr import Constant, Domain
-from modelcheck.ir.module import NormalModule
+from modelcheck.ir.expr import Constant, Domain, Expr
+from modelcheck.ir.module import Bounds, IntBounds, MapBounds, NormalModule, RecordBounds
 from modelcheck.ir.stmt import Parameter
-from modelcheck.ir.types import BagType, IntType, ListType, SetType, SortType
+from modelcheck.ir.traversal import rewrite
+from modelcheck.ir.types import (
+    IntType,
+    MapType,
+    RecordType,
+    SetType,
+    SortType,
+    Type,
+)
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.errors.parametric import SizeDependentSpec, UnsupportedDependency
 from modelcheck.proofs.parametric.dependency_analysis import format_names, source_snippet
@@ -31,16 +39,11 @@ from modelcheck.proofs.parametric.user_locations import user_location
 from modelcheck.proofs.prove.counterexamples import assumptions_hold, instantiate_spec
 from modelcheck.runner.iteration_limits import table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
-
-_BOUNDS: Final[dict[type, tuple[str, ...]]] = {
-    IntType: ("low", "high"),
-    ListType: ("max_length",),
-    BagType: ("max_count",),
-}
-"""The attributes of types that are ignored where bounds need not be exact."""
 
 
 @frozen
@@ -53,7 +56,7 @@ class Difference:
 
 @frozen
 class _Part:
-    """Something to compare.  Its bounds count only if it is enumerated or checked."""
+    """Something to compare.  The types of expressions repeat those of counters, so are inexact."""
 
     node: object
     span: Span
@@ -61,37 +64,57 @@ class _Part:
 
 
 def _find_difference(
-    first: NormalModule,
-    second: NormalModule,
-    symbolic: AbstractSet[str],
-    counters: AbstractSet[str],
+    first: Mapping[str, _Part], second: Mapping[str, _Part], symbolic: AbstractSet[str]
 ) -> Difference | None:
-    """Return the first definition of `first` that `second` lacks or has differently, if any.
+    """Return the first definition that one side lacks or has differently, if any.
 
-    `symbolic` names the symbolic constants and sorts, and `counters` the fields whose bounds the
-    proof takes from their annotations.
+    `symbolic` names the symbolic constants and sorts.
     Cost: linear; shared nodes are compared once.
     """
-    others = dict(_definitions(second, counters))
-    for description, part in _definitions(first, counters):
-        other = others.get(description)
-        span = part.span if other is None else _compare(part, other.node, symbolic)
-        if span is not None:
+    for description, part in {**first, **second}.items():
+        if description not in first or description not in second:
+            return Difference(description, part.span)
+        if (span := _compare(first[description], part.node, symbolic)) is not None:
             return Difference(description, span)
     return None
 
 
-def _definitions(normal: NormalModule, counters: AbstractSet[str]) -> Iterator[tuple[str, _Part]]:
+def _definitions(
+    normal: NormalModule, counters: Mapping[str, Bounds], spec: PreparedSpec
+) -> Iterator[tuple[str, _Part]]:
     """Yield each part to compare, under the description by which it is matched and reported."""
     for field in normal.module.fields:
-        is_exact = field.name not in counters
-        yield f"the type of `{field.name}`", _Part(field.type, field.span, is_exact)
+        type_ = _subtract_bounds(field.type, counters.get(field.name), spec)
+        yield f"the type of `{field.name}`", _Part(type_, field.span, has_exact_bounds=True)
     for body in (normal.init, *normal.actions, *normal.claims):
         for parameter in body.parameters:
             span = parameter.span if parameter.span.line else body.span
             description = f"the type of `{parameter.name}` in `{body.name}`"
             yield description, _Part(parameter.type, span, has_exact_bounds=True)
-        yield f"`{body.name}`", _Part(body, body.span, has_exact_bounds=False)
+        yield f"`{body.name}`", _Part(body, body.span, has_exact_bounds=not counters)
+
+
+def _subtract_bounds(type_: Type, bounds: Bounds | None, spec: PreparedSpec) -> Type:
+    """Return `type_` without those bounds that equal the proof's `bounds` in the model `spec`."""
+
+    def with_value(node: Expr) -> Expr:
+        if isinstance(node, Constant):
+            return replace(node, value=cast("int", spec.loaded.file.namespace[node.name]))
+        return node
+
+    match type_, bounds:
+        case IntType(), IntBounds(low, high):
+            ends = [end and evaluate(rewrite(end, with_value), Env({}, {})) for end in (low, high)]
+            return replace(type_, low=None, high=None) if ends == [type_.low, type_.high] else type_
+        case MapType(), MapBounds(inner):
+            return replace(type_, value=_subtract_bounds(type_.value, inner, spec))
+        case RecordType(), RecordBounds(parts):
+            rest = (
+                (key, _subtract_bounds(x, dict(parts).get(key), spec)) for key, x in type_.fields
+            )
+            return replace(type_, fields=tuple(rest))
+        case _:
+            return type_
 
 
 def _compare(root: _Part, other_root: object, symbolic: AbstractSet[str]) -> Span | None:
@@ -131,14 +154,16 @@ def _ignored_attributes(
     """Return the attributes of `node` that may differ between the two normal forms."""
     match node:
         case Constant(name) if name in symbolic:
-            return ("value",)
+            return ("value", "type")
         case SortType(name) if name in symbolic:
             return ("size",)
         case Parameter(type=SetType(), domain=None):
             # Its guard also becomes its domain once the type has too many values to list.
             return ("domain",)
+        case IntType() if not is_exact:
+            return ("low", "high")
         case _:
-            return () if is_exact else _BOUNDS.get(type(node), ())
+            return ()
 
 
 def check_uniform(
@@ -146,24 +171,28 @@ def check_uniform(
     normalise: Callable[[PreparedSpec], NormalModule],
     names: tuple[str, ...],
     derived: Iterable[str],
-    counters: AbstractSet[str],
+    counters: Mapping[str, Bounds],
 ) -> NormalModule:
     """Return the normal form of `spec`, after checking it at other values of `names`.
 
-    `derived` names the constants that are computed from them, and `counters` the fields whose
-    bounds the proof takes from their annotations.
+    `derived` names the constants that are computed from them, and `counters` has the bounds that
+    the proof gives to fields.
 
     Raises: `ConfigError` (MC343, MC347) at the first difference; `SpecError` and `ConfigError` if
     the spec is invalid at every neighbouring value of a parameter; `SpecError` if an import
     times out (MC119).
     """
     normal, symbolic = normalise(spec), {*names, *derived}
+    if spec.loaded.file.has_outdated_bounds:  # nothing is proved of this form
+        return normal
     sorts = sorts_among(spec.loaded.module, names)
+    parts = dict(_definitions(normal, counters, spec))
     for name, other in _neighbours(spec, names):
         if other.loaded.reasons:
             difference = Difference("what can be compiled", other.loaded.reasons[0].span)
         else:
-            difference = _find_difference(normal, normalise(other), symbolic, counters)
+            others = dict(_definitions(normalise(other), counters, other))
+            difference = _find_difference(parts, others, symbolic)
         if difference is not None:
             span = user_location(difference.span, spec.loaded)
             text = source_snippet(spec.loaded.sources.get(span.path), span)
@@ -188,15 +217,15 @@ def _neighbours(spec: PreparedSpec, names: tuple[str, ...]) -> Iterator[tuple[st
                 yield quota, other
     for name in filter(names.__contains__, declared):
         value = declared[name]
-        other = _load_if_valid(spec, name, value + 1) or _load_if_valid(spec, name, value - 1)
+        larger, smaller = (_load_if_valid(spec, name, value + step) for step in (1, -1))
         # The error to show is that of the larger value: the smaller may only be an empty sort.
-        yield name, other or instantiate_spec(spec, {name: value + 1})
-        # A distant value exposes a quotient such as `N // 3`. Tables may differ there, since a
-        # proof shows that their lookups do not miss.
+        yield name, larger or smaller or instantiate_spec(spec, {name: value + 1})
+        # A distant value exposes a quotient such as `N // 3`. Tables may differ at the further
+        # values, since a proof shows that their lookups do not miss.
         if not table_lookups(spec.loaded.module):
-            distant = _load_if_valid(spec, name, 3 * value + 7)
-            if distant is not None and assumptions_hold(distant) and not distant.loaded.reasons:
-                yield name, distant
+            for other in (smaller, _load_if_valid(spec, name, 3 * value + 7)):
+                if other is not None and assumptions_hold(other) and not other.loaded.reasons:
+                    yield name, other
 
 
 def _load_if_valid(spec: PreparedSpec, name: str, value: int) -> PreparedSpec | None:

@@ -8,7 +8,7 @@ from typing import Final, cast
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import cardinality, is_bounded
-from modelcheck.ir.type_relations import interval_join, union_members
+from modelcheck.ir.type_relations import interval_join, nested_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
 
@@ -17,11 +17,13 @@ MAX_BINDINGS: Final = 1 << 20
 
 _MAX_POWERSET_BASE: Final = 12
 """Maximum size of a set whose subsets are enumerated as the values of a parameter."""
+_SCALARS: Final = ty.BoolType, ty.EnumType, ty.SortType, ty.IntType, ty.NoneType
 
 
 def _is_scalar(type_: Type) -> bool:
-    kinds = ty.BoolType, ty.EnumType, ty.SortType, ty.IntType, ty.NoneType
-    return all(isinstance(member, kinds) for member in union_members(type_)) and is_bounded(type_)
+    return all(isinstance(member, _SCALARS) for member in union_members(type_)) and is_bounded(
+        type_
+    )
 
 
 def is_small(type_: Type) -> bool:
@@ -34,6 +36,11 @@ def is_small(type_: Type) -> bool:
         else _is_scalar(member)
         for member in union_members(type_)
     )
+
+
+def may_be_small(type_: Type) -> bool:
+    """Return whether `is_small` may hold of a type with tighter bounds and smaller sorts."""
+    return all(isinstance(x, (*_SCALARS, ty.UnionType, ty.SetType)) for x in nested_types(type_))
 
 
 def is_enumerable(type_: Type) -> bool:

@@ -23,6 +23,7 @@ from modelcheck.compiler.lowering.core.enumerable import (
     enumerable_hull,
     is_enumerable,
     is_small,
+    may_be_small,
 )
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, type_mismatch_error
@@ -162,6 +163,8 @@ class _SignatureBuilder:
         is_value = not any(map(ty.is_mutable, union_members(type_))) or self._is_read_only(type_)
         if may_choose(lowered) or not is_value:
             return None
+        if declared is not None and self._may_range_over_type(name, declared):
+            return widened
         if declared is None and isinstance(lowered, Domain):
             self.implied += domain.guards
             return lowered.of
@@ -195,6 +198,14 @@ class _SignatureBuilder:
         if hull is None or not is_typed:
             return None if widened == type_ else self._enumerable(name, widened)
         return hull
+
+    def _may_range_over_type(self, name: str, declared: Type) -> bool:
+        """Return whether a proof for every size covers a model that tries all values of a type."""
+        file = self.scope.context.loaded
+        if not file.has_dropped_bounds or file.has_outdated_bounds:
+            return False
+        is_plain_int = evaluated_annotations(self.method.function, file)[name] is int
+        return may_be_small(declared) and not (is_plain_int or sorts_in(declared))
 
     def _lower_domain(
         self, name: str, declared: Type | None, domain: guard_domains.GuardDomain

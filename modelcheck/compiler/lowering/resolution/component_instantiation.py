@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ast
 import builtins
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import copy, deepcopy
 from functools import partial
 from itertools import chain, repeat
@@ -598,6 +598,24 @@ def _return_type(
 
 def _record_folding(node: ast.expr, scope: Scope) -> None:
     """Note that the constants in `node` are used at compile time, so they cannot be symbolic."""
-    for name in names_in(node):
-        source_name = scope.instance.constant_names.get(name, name)
-        scope.context.inference.folded.setdefault(source_name, scope.span(node))
+    instance, names = scope.instance, names_in(node)
+    sources = {instance.constant_names.get(name, name) for name in names}
+    # A default, a `partial` or a class constant has no name in the source.  A proof watches how
+    # plain data is computed at import, but any other object may lead to a size only now.
+    attributes = {child.attr for child in ast.walk(node) if isinstance(child, ast.Attribute)}
+    values = [value for name, value in instance.init_arguments.items() if name in names]
+    values += (getattr(instance.cls, name) for name in attributes & instance.constants)
+    for value in values:
+        if name_resolution.is_sort_or_enum(value):
+            sources.add(value.__name__)
+        elif not _is_plain_data(value):
+            sources.add(getattr(value, "__name__", ""))
+            sources.update(cls.__name__ for cls in instance.cls.__mro__)
+    for name in sources:
+        scope.context.inference.folded.setdefault(name, scope.span(node))
+
+
+def _is_plain_data(value: object) -> bool:
+    if type(value) in {tuple, frozenset}:
+        return all(map(_is_plain_data, cast("Iterable[object]", value)))
+    return value is None or type(value) in {bool, int, float, str, range}
