@@ -593,9 +593,11 @@ def _check_proofs(
         from modelcheck.proofs.prove.inference import propose_lemmas
         from modelcheck.proofs.prove.manifest_proofs import reprove  # z3 is slow to load
 
-        proved, undecided, axioms, void = reprove(
+        proved, undecided, axioms, void, error_note = reprove(
             spec, names, limits.seconds, for_all, job.cross_check, propose_lemmas
         )
+        if error_note:
+            notes.append(f"in `{job.spec}`, {error_note}")
         if proved and axioms:
             notes.append(f"in the proof of `{job.spec}`, {unchecked_axioms_text(axioms)}")
     except ImportError:

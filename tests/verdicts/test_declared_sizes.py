@@ -6,10 +6,14 @@ from textwrap import indent
 
 import pytest
 
-from modelcheck.proofs.parametric import symbolic_parameters
+from modelcheck.proofs.parametric import dependency_analysis, symbolic_parameters
 from modelcheck.proofs.prove import uniformity
+from modelcheck.proofs.prove.command import prove_all
+from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.proofs.prove.manifest_proofs import reprove
+from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
+from modelcheck.semantics.results.verdict import Holds, Violated
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """\
@@ -116,7 +120,7 @@ def test_a_parameter_cannot_take_a_bound_from_a_subclass(write, static):
 
 
 def test_unknown_metadata_is_not_dropped(write, static):
-    members = "up: Annotated[set[P], Unit(str(len(P)))] = set()"
+    members = "up: Annotated[set[P], str(len(P))] = set()"
     assert static(write(members), "P") == {"MC347"}
 
 
@@ -192,3 +196,38 @@ def test_no_argument_is_computed_from_a_size_in_a_default(write, static, default
 )
 def test_a_size_cannot_select_a_constant_or_a_type(write, static, top):
     assert static(write(top=top)) == {"MC343"}
+
+
+# --- Searches at other sizes
+
+ONCE = "require(self.x == 0); self.x = 1"
+
+
+@pytest.mark.parametrize(
+    ("allowed", "size"), [("N >= 12", 15), ("N >= 12", 17), ("N % 3 == 1", 19), ("N >= 12", 55)]
+)
+def test_an_error_at_another_size_is_reported_though_not_selected(write, allowed, size):
+    path = write(allowed=allowed, body=f"{ONCE}; assert N != {size}")
+    (report,) = prove_all(ProveRequest(path, for_all=("N",), properties=("claim",)))
+    verdicts = {claim.name: type(claim.verdict) for claim in report.result.properties}
+    assert verdicts == {"claim": Holds, "evaluation": Violated}
+    assert report.result.proofs[-1].values == (("N", size),)
+    reproof = reprove(prepare_single_spec(path, ()), ["claim"], None, ("N",))
+    assert reproof.proved == ONLY_CLAIM
+    assert f"N = {size}" in reproof.error_note
+
+
+def test_a_size_that_the_assumptions_exclude_is_not_searched(write):
+    path = write(allowed="N % 2 == 0", body=f"{ONCE}; assert N != 17")
+    assert reprove(prepare_single_spec(path, ()), sorted(BOTH), None, ("N",)).proved == BOTH
+
+
+def test_a_violation_at_a_neighbouring_size_withdraws_a_false_proof(write, monkeypatch):
+    monkeypatch.setattr(uniformity, "_neighbours", lambda *_: ())
+    monkeypatch.setattr(dependency_analysis._DependencyVisitor, "_is_type", lambda *_: True)  # noqa: SLF001  # the seam for a fault
+    path = write(top="K = (0, 1)[N == 17]", body="self.x = K", claim="self.x == 0")
+    (report,) = prove_all(ProveRequest(path, for_all=("N",), wants_certificate=True))
+    assert [*report.result.violated] == ["claim"]
+    assert report.result.certificate is None
+    with pytest.raises(ContradictedProofError):
+        reprove(prepare_single_spec(path, ()), ["claim"], None, ("N",))

@@ -3,26 +3,29 @@
 Three groups of functions serve the rest of the package.  `instantiate_spec` and its relatives load
 a spec at other sizes.  `confirm_violation` replays a trace of z3's on the Python engine, which is
 what makes it a counterexample.  `find_counterexamples` searches one model: 300 states on the Python
-engine, and then up to 200,000, compiled if possible.
+engine, and then up to 200,000, compiled if possible.  `breadth_first` is the bare search behind
+`brief_violations`, `is_reachable` and the lists of states that proofs sample.
 """
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final, NamedTuple
+from itertools import islice
+from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
+from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.options import Engine, EngineOptions, Options
-from modelcheck.engines.python.choice_enumeration import InternedState, use_context
+from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import TransitionSystem, successors
+from modelcheck.engines.python.spec_model import SpecModel, spec_model
+from modelcheck.engines.python.transition_system import successors
 from modelcheck.engines.replay import RejectedStep, final_hits, replay_trace
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Constant, Expr, Literal, Range, Subsets
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import free_variables
@@ -91,7 +94,7 @@ def try_instantiate_spec(spec: PreparedSpec, values: Mapping[str, int]) -> Prepa
     return instance if instance and assumptions_hold(instance) else None
 
 
-def format_sizes(sizes: Mapping[str, int]) -> str:
+def format_sizes(sizes: Mapping[str, object]) -> str:
     """Return the values of parameters, as in `N = 4, F = 1`."""
     return ", ".join(f"{name} = {size}" for name, size in sizes.items())
 
@@ -277,43 +280,77 @@ def _is_huge(constant: Expr, limit: int = _MAX_OPTIONS) -> bool:
     return False
 
 
-def bounded_bfs(
-    system: TransitionSystem, should_stop: Callable[[Collection[InternedState]], bool]
-) -> tuple[Collection[InternedState], bool]:
-    """Return the states found, in BFS order, and whether they are all that are reachable.
+def breadth_first(
+    model: SpecModel, *, within_constraints: bool = False
+) -> Iterator[tuple[InternedState | None, Transition, bool]]:
+    """Yield each transition in BFS order, with its source and whether it adds a state to the queue.
 
-    `should_stop` receives the states found so far, before each one is expanded.
-    Requires: the system's context is active.
+    The search is lazy, so the caller bounds it.
+    Requires: the model is active.  Raises: `Misspeculation`.
     """
-    seen: dict[InternedState, None] = {}
-    queue: deque[InternedState] = deque()
+    constraints = model.claims(frozenset()) if within_constraints else None
+    queue: list[InternedState | None] = [None]  # `None` precedes the initial states
+    seen: set[InternedState] = set()
+    for source in queue:
+        for step in model.initial_transitions() if source is None else model.successors(source):
+            target = step.target
+            if (
+                isinstance(target, StepError)
+                or target in seen
+                or (constraints and constraints.excludes_step_or_state(source, target))
+            ):
+                yield source, step, False
+            else:
+                seen.add(target)
+                queue.append(target)
+                yield source, step, True
 
-    def enqueue(transitions: Iterable[Transition]) -> None:
-        for *_, state in transitions:
-            if not isinstance(state, StepError) and state not in seen:
-                seen[state] = None
-                queue.append(state)
 
-    try:
-        enqueue(system.initial_transitions())
-        while queue and not should_stop(seen):
-            enqueue(system.successors(queue.popleft()))
-    except Misspeculation:  # beyond a constraint, the tables could grow for ever
-        return seen, False
-    return seen, not queue
+def brief_violations(
+    spec: PreparedSpec, names: Collection[str], max_transitions: int, deadline: Deadline
+) -> Mapping[str, Violated]:
+    """Return the violations of `names` and of `evaluation` among the first transitions of a BFS."""
+    model, violations = spec_model(spec.program), dict[str, Violated]()
+    paths: dict[InternedState | None, tuple[Transition, ...]] = {None: ()}
+    with model.activate(), suppress(Misspeculation):
+        claims, search = (
+            model.claims(frozenset(names)),
+            breadth_first(model, within_constraints=True),
+        )
+        for source, step, is_new in islice(search, max_transitions):
+            path, hits = (*paths[source], step), list[Hit]()
+            if isinstance(step.target, StepError):
+                hits.append(Hit(EVALUATION, ClaimKind.EVALUATION, (), step.target.message))
+            elif claims.checks_steps or step.target not in paths:
+                hits += claims.arrival_hits(source, step.target)
+                if is_new:
+                    paths[step.target] = path
+            for hit in hits:
+                if hit.name not in violations and (hit.name in names or hit.name == EVALUATION):
+                    violations[hit.name] = hit.violation(Trace(tuple(map(model.to_step, path))))
+            if deadline.has_expired:
+                break
+    return violations
+
+
+def new_states(model: SpecModel, should_stop: Callable[[], bool | None]) -> Iterator[InternedState]:
+    """Yield the states of `breadth_first`, and ask `should_stop` after every transition."""
+    for _, step, is_new in breadth_first(model):
+        if is_new:
+            yield cast("InternedState", step.target)
+        if should_stop():
+            return
 
 
 def is_reachable(
     program: Program, state: State, deadline: Deadline, max_states: int
 ) -> bool | None:
     """Return whether BFS reaches `state`; `None` if it runs out of states or time first."""
-    system = TransitionSystem(program)
-    with use_context(system.context):
-        goal = system.instances.intern_values(state)
-        seen, is_complete = bounded_bfs(
-            system,
-            lambda seen: goal in seen or len(seen) > max_states or deadline.has_expired,
-        )
-    if goal in seen:
-        return True
-    return False if is_complete else None
+    model = spec_model(program)
+    with model.activate(), suppress(Misspeculation):  # beyond a constraint, tables grow for ever
+        states = new_states(model, lambda: deadline.has_expired)
+        if model.system.instances.intern_values(state) in islice(states, max_states):
+            return True
+        if next(states, None) is None and not deadline.has_expired:
+            return False
+    return None

@@ -5,6 +5,9 @@ satisfy the very formulas that the solver was given.  A proof for every size is 
 smallest size, the declared one and a large one, where thresholds matter.  If the formulas are of a
 history's relational form, each step is also taken in the list form, which judges the claims.
 
+The class is also searched briefly at the declared size and at its nearest allowed neighbours.  An
+evaluation error at any of these sizes is reported, even if `evaluation` was not selected.
+
 `mc prove` and `mc bmc` call `cross_check_result`, and the gate calls `walk_encodings`.  After a
 step of a `LiveWalk`, `_Comparison` asks whether the formulas admit that step, the new state, and
 the value that CPython gives to one claim.  It also evaluates the claims themselves.  It does both
@@ -31,8 +34,9 @@ from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.values import format_value
-from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.passes.normal_form import normalise
+from modelcheck.proofs import budgets
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.first_order.concrete_steps import FirstOrderSteps
@@ -49,7 +53,7 @@ from modelcheck.proofs.prove import counterexamples
 from modelcheck.proofs.prove.live_walk import LiveWalk, format_claim
 from modelcheck.proofs.prove.relational_form import list_form
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
-from modelcheck.proofs.smt.terms import Term
+from modelcheck.proofs.smt.terms import Term, conj
 from modelcheck.runner.cross_check import cross_check, silenced
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import ClaimProof
@@ -73,6 +77,7 @@ _MAX_STEPS: Final = 100
 _MAX_WORK: Final = 40_000
 """The default budget ends at either.  Claims get as much work again, and formulas twice as much."""
 _FOR_ALL_FACTOR: Final = 2
+_MAX_SEARCH_TRANSITIONS: Final = 300
 _MAX_SHRINKING_WORK: Final = 200_000
 _WALK_LENGTH: Final = 30
 _STEPS_PER_ELEMENT: Final = 5
@@ -84,7 +89,7 @@ _SIZING_EFFORT: Final = 2_000_000
 
 
 class _Model(NamedTuple):
-    """A spec with values for the symbolic parameters, and its share of the budget."""
+    """A spec with values for the symbolic parameters, and its share of the walks, if any."""
 
     spec: PreparedSpec
     sizes: Mapping[str, int]
@@ -141,7 +146,7 @@ def cross_check_result(
     properties = {claim.name: claim for claim in result.properties}
     proofs = {proof.name: proof for proof in result.proofs}
     for name, (verdict, proof) in violations.items():
-        if name in lemmas:
+        if name in lemmas or name in refuted:
             continue
         kind = properties[name].kind if name in properties else ClaimKind.EVALUATION
         properties[name] = PropertyResult(name, kind, verdict)
@@ -200,6 +205,10 @@ def walk_encodings(
         )
         check = _Comparison(selected, asserted, interrupts, has_dropped_bounds=has_dropped_bounds)
         for model in _models(spec, formulas[0]):
+            if model.sizes and not model.is_large:
+                check.search(model)
+            if not model.share:
+                continue
             encodings = [
                 ConcreteSteps(formula, model.sizes)
                 if isinstance(formula, SymbolicSystem)
@@ -243,19 +252,22 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     if counterexamples.assumptions_hold(spec):
         seen.append(declared)
         yield _Model(spec, declared, 0.25, False, counterexamples.model_parameters(spec, declared))
-    for is_large in (False, True):
+    distant = {name: 3 * abs(size) + 7 for name, size in declared.items()}
+    goals = [(dict.fromkeys(terms, 0), assumed, 0.05), (distant, assumed, 0.7)]
+    for name, term in terms.items():
+        sides = term > declared[name], term < declared[name]
+        goals += ((declared, conj(assumed, side), 0.0) for side in sides)
+    for goal, allowed, share in goals:
         # Ask z3 for the sizes nearest to the goal that the assumptions allow.
-        goal = {name: 3 * abs(size) + 7 if is_large else 0 for name, size in declared.items()}
         excess = {name: term - goal[name] for name, term in terms.items()}
-        nearest = smallest_values(assumed, excess, dict.fromkeys(terms, 0), _SIZING_EFFORT) or {}
+        nearest = smallest_values(allowed, excess, dict.fromkeys(terms, 0), _SIZING_EFFORT) or {}
         sizes = {name: goal[name] + nearest.get(name, 0) for name in terms}
         model = None if sizes in seen else counterexamples.try_instantiate_spec(spec, sizes)
         if model is not None and model.loaded.module.has_bodies:
             seen.append(sizes)
-            share = 0.7 if is_large else 0.05
             parameters = counterexamples.model_parameters(spec, sizes)
             # Without an answer from z3, a computed sort may not have the size that was asked for.
-            yield _Model(model, _loaded_sizes(model, terms), share, is_large, parameters)
+            yield _Model(model, _loaded_sizes(model, terms), share, goal is distant, parameters)
 
 
 def _loaded_sizes(spec: PreparedSpec, names: Collection[str]) -> dict[str, int]:
@@ -281,6 +293,32 @@ class _Comparison:
         self.summary = CrossCheck()
         self.violations: dict[str, tuple[Violated, ClaimProof]] = {}
         self._failed: set[tuple[str, bool]] = set()
+
+    def search(self, model: _Model) -> None:
+        """Search one model briefly, and record its violations."""
+        if self._interrupts.count > self._earlier_interrupts:
+            raise KeyboardInterrupt
+        if counterexamples.may_have_huge_choice(model.spec.loaded.module):
+            return
+        deadline = Deadline(None).with_processor_budget(budgets.NEIGHBOUR_S)
+        limits = _MAX_SEARCH_TRANSITIONS, deadline
+        found = counterexamples.brief_violations(model.spec, self._selected, *limits)
+        for name, verdict in found.items():
+            if replayed := counterexamples.confirm_violation(model.spec, name, verdict.trace):
+                self._record_violation(model, name, replayed)
+
+    def _record_violation(self, model: _Model, name: str, verdict: Violated) -> None:
+        proof = ClaimProof(name, values=model.parameters, module=model.spec.loaded.module)
+        self.violations.setdefault(name, (verdict, proof))
+        # To a proof, a claim that raises is false.
+        is_asserted = name in self._asserted or verdict.raising_claim in self._asserted
+        if is_asserted and self._is_covered(verdict.trace.steps[-1]):
+            self.violations[name] = verdict, proof
+            self.summary = replace(self.summary, refuted=name, disagreement=None)
+
+    def _is_covered(self, step: Step) -> bool:
+        # An error with a post-state is a value out of bounds, which such a proof does not exclude.
+        return not (self._has_dropped_bounds and step.error and step.state is not None)
 
     def run(
         self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
@@ -341,15 +379,11 @@ class _Comparison:
         if location := walk.unknown_location():
             self._record(step.action, "the last state", "no such location", location)
             return False
-        # An error with a post-state is a value out of bounds, which such a proof does not exclude.
-        is_covered = not (self._has_dropped_bounds and step.error and step.state is not None)
         if step.error is not None:
             self._refute(
-                EVALUATION,
-                lambda last: last.error and Violated(Trace(()), (), last.error),
-                is_covered=is_covered,
+                EVALUATION, lambda last: last.error and Violated(Trace(()), (), last.error)
             )
-        if compares_formulas and is_covered:
+        if compares_formulas and self._is_covered(step):
             self._compare_step(before, step)
         if step.error is not None:
             return False
@@ -394,15 +428,10 @@ class _Comparison:
             self._refute(EVALUATION if raises else claim.name, violation)
         self._compare_value(before, step, claim, binding, value=False)
 
-    def _refute(
-        self,
-        name: str,
-        violation: Callable[[Step], Violated | str | None],
-        *,
-        is_covered: bool = True,
-    ) -> None:
+    def _refute(self, name: str, violation: Callable[[Step], Violated | str | None]) -> None:
         """Record the walk as a counterexample, without the moves that it does not need."""
-        if name not in self._selected or name in self.violations:
+        is_wanted = name in self._selected or (name == EVALUATION and self._model.sizes)
+        if not is_wanted or name in self.violations:
             return
         walk = LiveWalk(self._model.spec, self._listed, is_large=self._model.is_large)
         own, self._walk = self._walk, walk
@@ -422,10 +451,7 @@ class _Comparison:
                 break
         self._walk = own
         if found is not None:
-            proof = ClaimProof(name, values=self._model.parameters, module=module)
-            self.violations[name] = found, proof
-            if is_covered and name in self._asserted:
-                self.summary = replace(self.summary, refuted=name, disagreement=None)
+            self._record_violation(self._model, name, found)
 
     def _compare_step(self, before: State | None, step: Step) -> None:
         if self.summary.disagreement is not None:

@@ -23,7 +23,7 @@ from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.parametric.model_sizes import ModelSizes
 from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove.added_lemmas import InvalidLemmaError, add_lemmas
-from modelcheck.proofs.prove.counterexamples import assumptions_hold
+from modelcheck.proofs.prove.counterexamples import assumptions_hold, format_sizes
 from modelcheck.proofs.prove.cross_check import Formulas, walk_encodings
 from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.proofs.prove.induction import InductionProver
@@ -49,6 +49,8 @@ class Reproof(NamedTuple):
     unchecked_axioms: tuple[str, ...] = ()
     void: tuple[tuple[str, str], ...] = ()
     """The claims that are inductive only with an unproved bound, each with the explanation."""
+    error_note: str | None = None
+    """An evaluation error at some size, which the proofs do not exclude."""
 
 
 def reprove(
@@ -91,12 +93,15 @@ def _reprove(
 ) -> Reproof:
     deadline = Deadline.after(timeout_s, current_latch().was_interrupted)
     limits = EncodingLimits(spec, for_all, deadline, search_lemmas)
+    error_note = None
     try:
         with enforced(timeout_s), translate_z3_errors():
             # As `EncodingLimits.withdraw` does, but with names in place of proofs.
             lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
             goals = [*names, EVALUATION] if lacks_evaluation else names
-            (proved, undecided, axioms, _), formulas = _prove_claims(spec, goals, deadline, for_all)
+            (proved, undecided, axioms, *_), formulas = _prove_claims(
+                spec, goals, deadline, for_all
+            )
             lemmas, proved = proved - {*goals, EVALUATION}, proved & {*goals, EVALUATION}
             if (
                 EVALUATION in goals
@@ -123,12 +128,16 @@ def _reprove(
                 check, violations = walk_encodings(spec, [formulas], proved, proved, cross_check)
             if note := cross_check_note(check):
                 raise ContradictedProofError(note)
+            if EVALUATION in violations:
+                verdict, proof = violations[EVALUATION]
+                sizes = format_sizes(dict(proof.values))
+                error_note = f"there is an evaluation error with {sizes}: {verdict.message}"
             proved = proved.difference(violations)  # a walk has left a bound that was dropped
     except CancelledError as error:
         return Reproof(frozenset(), dict.fromkeys(names, error.reason))
     undecided = {name: undecided[name] for name in names if name in undecided}
     reasons = tuple((name, limits.bounds.describe()) for name in names if name in void)
-    return Reproof(proved & {*names}, undecided, axioms, reasons)
+    return Reproof(proved & {*names}, undecided, axioms, reasons, error_note)
 
 
 def restores_evaluation(bounds: FieldBounds) -> bool:

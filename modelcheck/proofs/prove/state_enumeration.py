@@ -14,19 +14,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain
 from typing import Final, NamedTuple
 
-from modelcheck.engines.model import INIT_ACTION, StepError, Transition, target_states
+from modelcheck.engines.model import StepError
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.capacities.bounded_module import MAX_MAGNITUDE, extents_of
-from modelcheck.engines.python.choice_enumeration import InternedState, use_context
+from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
-from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.module import Typed
 from modelcheck.ir.values import Value
 from modelcheck.limits import Deadline
+from modelcheck.proofs.prove.counterexamples import breadth_first
 from modelcheck.runner.engine_selection import native_unavailable_reason
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation
@@ -61,42 +60,20 @@ def reachable_states(
     return states if states is not None and len(states) <= max_states else None
 
 
-def _search(program: Program, deadline: Deadline, max_states: int) -> list[State] | None:
+def _search(program: Program, deadline: Deadline, max_states: int) -> Sequence[State] | None:
     module = replace(program.module, claims=(), refinements=(), temporal=(), fair=())
     program = replace(program, module=Typed(module))
     if max_states > _MAX_PYTHON_STATES and native_unavailable_reason() is None:
-        if (states := _python_search(program, deadline, _MAX_PYTHON_STATES)) is not None:
-            return states
+        if (space := _python_search(program, deadline, _MAX_PYTHON_STATES)) is not None:
+            return space.expanded
         from modelcheck.proofs.prove.native_reachable_states import all_native_states
 
         with suppress(Unsupported):
             states = all_native_states(program, deadline, max_states)
             _check_values(program, {entry for state in states or () for entry in enumerate(state)})
             return states
-    return _python_search(program, deadline, max_states)
-
-
-def _python_search(program: Program, deadline: Deadline, max_states: int) -> list[State] | None:
-    """Run the BFS.  `checked` has the pairs of a field and a value whose size was tested."""
-    system = TransitionSystem(program)
-    states: list[InternedState] = []
-    seen, checked = set[InternedState](), set[tuple[int, int]]()
-    with use_context(system.context):
-        # `states` is the queue too: `map` sees what the loop appends.
-        for transitions in chain([system.initial_transitions()], map(system.successors, states)):
-            for *_, state in transitions:
-                deadline.check_cancelled()
-                if isinstance(state, StepError) or state in seen:
-                    continue
-                if len(states) == max_states:
-                    return None
-                seen.add(state)
-                states.append(state)
-                new = {*enumerate(state)} - checked
-                checked |= new
-                value_of = system.instances.field_value
-                _check_values(program, ((index, value_of(index, code)) for index, code in new))
-        return [*map(system.instances.to_values, states)]
+    space = _python_search(program, deadline, max_states)
+    return None if space is None else space.expanded
 
 
 def _check_values(program: Program, values: Iterable[tuple[int, Value]]) -> None:
@@ -117,27 +94,30 @@ def states_within_constraints(
     program: Program, deadline: Deadline, max_states: int
 ) -> StateSpace | None:
     """Like `reachable_states`, but stop at the constraints, as `mc check` does."""
+    with suppress(_ValueTooLargeError):
+        return _python_search(program, deadline, max_states, within_constraints=True)
+    return None
+
+
+def _python_search(
+    program: Program, deadline: Deadline, max_states: int, *, within_constraints: bool = False
+) -> StateSpace | None:
+    """Run the BFS.  `checked` has the pairs of a field and a value whose size was tested."""
     model = spec_model(program)
     states: dict[InternedState, State] = {}
-    queue: list[InternedState | None] = [None]  # `None` precedes the initial states
-    expanded, checked = set[InternedState](), set[tuple[int, Value]]()
-    with suppress(_ValueTooLargeError), model.activate():
-        claims = model.claims(frozenset())
-        for before in queue:
-            steps = model.initial_transitions() if before is None else model.successors(before)
-            for after in target_states(steps):
-                deadline.check_cancelled()
-                if after not in states:
-                    states[after] = (
-                        model.to_step(Transition(INIT_ACTION, (), (), after)).state or ()
-                    )
-                    _check_values(program, new := {*enumerate(states[after])} - checked)
-                    checked |= new
-                if after not in expanded and not claims.excludes_step_or_state(before, after):
-                    expanded.add(after)
-                    queue.append(after)
-            if len(states) > max_states:
-                return None
-        # Popping the expanded states leaves the excluded ones.
-        return StateSpace([states.pop(state) for state in expanded], [*states.values()])
-    return None
+    expanded, checked = list[InternedState](), set[tuple[int, Value]]()
+    with model.activate():
+        for _, step, is_new in breadth_first(model, within_constraints=within_constraints):
+            deadline.check_cancelled()
+            if isinstance(target := step.target, StepError):
+                continue
+            if target not in states:
+                if len(states) == max_states:
+                    return None
+                states[target] = model.system.instances.to_values(target)
+                _check_values(program, new := {*enumerate(states[target])} - checked)
+                checked |= new
+            if is_new:
+                expanded.append(target)
+    # Popping the expanded states leaves the excluded ones.
+    return StateSpace([states.pop(state) for state in expanded], [*states.values()])

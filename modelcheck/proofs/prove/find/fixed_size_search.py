@@ -10,19 +10,18 @@ The samples may be only some of the reachable states, so a lemma that they allow
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import pack_state, to_packed_states
 from modelcheck.engines.native.abi.state_layout import WORD_BITS, layout_fields
 from modelcheck.engines.native.capacities import bounded_module
 from modelcheck.engines.options import EngineOptions
-from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.transition_system import TransitionSystem
+from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.ir.module import Claim, Typed
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
@@ -31,9 +30,7 @@ from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import (
     Goal,
 )
-from modelcheck.proofs.prove.counterexamples import (
-    bounded_bfs,
-)
+from modelcheck.proofs.prove.counterexamples import new_states
 from modelcheck.proofs.prove.smt_encoding import encode_spec
 from modelcheck.proofs.strengthening.atoms import AtomTable, instantiate_templates
 from modelcheck.proofs.strengthening.bit_slicing import make_evaluator
@@ -49,6 +46,7 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.packed_states import PackedStates
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import ConfigError
 
 
@@ -111,12 +109,11 @@ def python_reachable_states(program: Program, limits: Limits) -> PackedStates:
 
     States with an integer beyond `MAX_MAGNITUDE` are left out.
     """
-    system, module = TransitionSystem(program), program.module
-    deadline = Deadline.start(limits)
-    max_states = math.inf if limits.states is None else limits.states
-    with use_context(system.context):
-        seen, _ = bounded_bfs(system, lambda seen: len(seen) >= max_states or deadline.has_expired)
-        states = [system.instances.to_values(state) for state in seen]
+    model, module = spec_model(program), program.module
+    deadline, states = Deadline.start(limits), list[State]()
+    with model.activate(), suppress(Misspeculation):  # keep the states so far
+        found = islice(new_states(model, lambda: deadline.has_expired), limits.states)
+        states.extend(map(model.system.instances.to_values, found))
     values = (pair for state in states for pair in zip(module.fields, state, strict=True))
     extents = bounded_module.extents_of(
         dict.fromkeys(value for value in values if bounded_module.needs_capacity(value[0]))
