@@ -18,8 +18,8 @@ REFUTATION_S: Final = 5.0
 """Both stages, at the sizes where an induction for all sizes fails."""
 WITNESS_PER_SIZE_S: Final = 3.0
 """Both stages, in a model that breaks one assumption."""
-NEIGHBOUR_S: Final = 1.0
-"""At each size next to the declared one.  Its count of transitions nearly always ends it first."""
+BRIEF_SEARCH_S: Final = 1.0
+"""For a brief search at another size.  Its count of transitions nearly always ends it first."""
 REACHABILITY_S: Final = 2.0
 """To reach the first state of a counterexample to induction."""
 ITERATION_ORDER_S: Final = 20.0

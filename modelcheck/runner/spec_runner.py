@@ -236,7 +236,15 @@ class SpecRun:
         spec, module = self.spec, self.spec.loaded.module
         result = explain_result(spec, result, hides_witnesses=hides_witnesses)
         if not result.is_refuted:
-            properties = tuple(with_blocked_actions(spec, claim) for claim in result.properties)
+            # A proof's counterexample may be of another size, whose states this model cannot hold.
+            sizes = {
+                x.name: (x.module.parameters, x.module.named) for x in result.proofs if x.module
+            }
+            own = module.parameters, module.named
+            properties = tuple(
+                with_blocked_actions(spec, claim) if sizes.get(claim.name, own) == own else claim
+                for claim in result.properties
+            )
             result = replace(result, properties=properties)
         note = result.note or _abstract_assumptions_note(spec, result)
         result = replace(result, note=note or _unused_ghost_warning(spec.spec, module, result))

@@ -217,6 +217,13 @@ def test_an_error_at_another_size_is_reported_though_not_selected(write, allowed
     assert f"N = {size}" in reproof.error_note
 
 
+def test_a_failed_induction_is_searched_at_its_own_values(write):
+    body = "self.n = 0 if self.n >= 16 else self.n + 1"
+    path = write(f"{INIT}self.n: Count = 0", body=body)
+    (report,) = prove_all(ProveRequest(path, for_all=("N",), properties=("evaluation",)))
+    assert [*report.result.violated] == ["evaluation"]
+
+
 def test_a_size_that_the_assumptions_exclude_is_not_searched(write):
     path = write(allowed="N % 2 == 0", body=f"{ONCE}; assert N != 17")
     assert reprove(prepare_single_spec(path, ()), sorted(BOTH), None, ("N",)).proved == BOTH

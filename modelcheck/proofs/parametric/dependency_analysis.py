@@ -332,7 +332,7 @@ class _DependencyVisitor:
     def _unsupported_dependency(
         self, description: str, node: _Node, parameters: frozenset[str] | None = None
     ) -> UnsupportedDependency:
-        snippet = _shorten(ast.unparse(node).partition("\n")[0])
+        snippet = source_snippet(self.source, self.source.span(node))
         names = format_names(
             _symbolic_dependencies(node, self.by_name) if parameters is None else parameters
         )

@@ -153,7 +153,8 @@ class _BoundsExtractor:
                 if not self.spec.file.has_outdated_bounds:
                     if cls := self._class_of(type_):
                         return self._record_bounds(cls, type_)
-                    self._require_concrete(type_)
+                    if is_dict_record(type_):
+                        self._require_concrete(type_)
                 return RecordBounds(tuple((key, self._implied_bounds(x)) for key, x in fields))
             case _:
                 self._require_concrete(type_)

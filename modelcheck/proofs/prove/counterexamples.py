@@ -61,6 +61,7 @@ PYTHON_SEARCH_STATES: Final = 300
 OVER_BUDGET_NOTE: Final = (
     "the search for a counterexample used up its processor time: `mc check` searches further"
 )
+_BRIEF_TRANSITIONS: Final = 300
 _MAX_OPTIONS: Final = 100_000
 
 
@@ -307,9 +308,12 @@ def breadth_first(
 
 
 def brief_violations(
-    spec: PreparedSpec, names: Collection[str], max_transitions: int, deadline: Deadline
+    spec: PreparedSpec, names: Collection[str], deadline: Deadline
 ) -> Mapping[str, Violated]:
     """Return the violations of `names` and of `evaluation` among the first transitions of a BFS."""
+    if may_have_huge_choice(spec.loaded.module):
+        return {}
+    deadline = deadline.with_processor_budget(budgets.BRIEF_SEARCH_S)
     model, violations = spec_model(spec.program), dict[str, Violated]()
     paths: dict[InternedState | None, tuple[Transition, ...]] = {None: ()}
     with model.activate(), suppress(Misspeculation):
@@ -317,7 +321,7 @@ def brief_violations(
             model.claims(frozenset(names)),
             breadth_first(model, within_constraints=True),
         )
-        for source, step, is_new in islice(search, max_transitions):
+        for source, step, is_new in islice(search, _BRIEF_TRANSITIONS):
             path, hits = (*paths[source], step), list[Hit]()
             if isinstance(step.target, StepError):
                 hits.append(Hit(EVALUATION, ClaimKind.EVALUATION, (), step.target.message))

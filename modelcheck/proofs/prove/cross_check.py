@@ -36,7 +36,6 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.values import format_value
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.passes.normal_form import normalise
-from modelcheck.proofs import budgets
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
 from modelcheck.proofs.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.first_order.concrete_steps import FirstOrderSteps
@@ -77,7 +76,6 @@ _MAX_STEPS: Final = 100
 _MAX_WORK: Final = 40_000
 """The default budget ends at either.  Claims get as much work again, and formulas twice as much."""
 _FOR_ALL_FACTOR: Final = 2
-_MAX_SEARCH_TRANSITIONS: Final = 300
 _MAX_SHRINKING_WORK: Final = 200_000
 _WALK_LENGTH: Final = 30
 _STEPS_PER_ELEMENT: Final = 5
@@ -298,11 +296,7 @@ class _Comparison:
         """Search one model briefly, and record its violations."""
         if self._interrupts.count > self._earlier_interrupts:
             raise KeyboardInterrupt
-        if counterexamples.may_have_huge_choice(model.spec.loaded.module):
-            return
-        deadline = Deadline(None).with_processor_budget(budgets.NEIGHBOUR_S)
-        limits = _MAX_SEARCH_TRANSITIONS, deadline
-        found = counterexamples.brief_violations(model.spec, self._selected, *limits)
+        found = counterexamples.brief_violations(model.spec, self._selected, Deadline(None))
         for name, verdict in found.items():
             if replayed := counterexamples.confirm_violation(model.spec, name, verdict.trace):
                 self._record_violation(model, name, replayed)

@@ -60,12 +60,12 @@ def reachable_states(
     return states if states is not None and len(states) <= max_states else None
 
 
-def _search(program: Program, deadline: Deadline, max_states: int) -> Sequence[State] | None:
+def _search(program: Program, deadline: Deadline, max_states: int) -> list[State] | None:
     module = replace(program.module, claims=(), refinements=(), temporal=(), fair=())
     program = replace(program, module=Typed(module))
     if max_states > _MAX_PYTHON_STATES and native_unavailable_reason() is None:
         if (space := _python_search(program, deadline, _MAX_PYTHON_STATES)) is not None:
-            return space.expanded
+            return [*space.expanded]
         from modelcheck.proofs.prove.native_reachable_states import all_native_states
 
         with suppress(Unsupported):
@@ -73,7 +73,7 @@ def _search(program: Program, deadline: Deadline, max_states: int) -> Sequence[S
             _check_values(program, {entry for state in states or () for entry in enumerate(state)})
             return states
     space = _python_search(program, deadline, max_states)
-    return None if space is None else space.expanded
+    return None if space is None else [*space.expanded]
 
 
 def _check_values(program: Program, values: Iterable[tuple[int, Value]]) -> None:

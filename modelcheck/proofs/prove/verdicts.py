@@ -299,6 +299,10 @@ class _VerdictBuilder:
         violation = self._explicit_violation_verdict(goal)
         if violation is not None:
             return violation
+        if proof.values and (spec := counterexamples.try_instantiate_spec(self.spec, proof.values)):
+            found = counterexamples.brief_violations(spec, [goal.name], self.deadline)
+            if goal.name in found:
+                return self._violation_verdict(goal, Refuted(found[goal.name].trace, proof.values))
         is_reachable = self._is_reachable(proof)
         values = counterexamples.model_parameters(self.spec, proof.values)
         trace = self._trace_with_error_message(proof)
