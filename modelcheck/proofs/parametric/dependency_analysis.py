@@ -332,7 +332,9 @@ class _DependencyVisitor:
     def _unsupported_dependency(
         self, description: str, node: _Node, parameters: frozenset[str] | None = None
     ) -> UnsupportedDependency:
-        snippet = source_snippet(self.source, self.source.span(node))
+        snippet = _shorten(ast.unparse(node).partition("\n")[0])
+        if isinstance(node, ast.Subscript):  # its strings were parsed as forward references
+            snippet = source_snippet(self.source, self.source.span(node))
         names = format_names(
             _symbolic_dependencies(node, self.by_name) if parameters is None else parameters
         )

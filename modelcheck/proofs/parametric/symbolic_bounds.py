@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, TypeAlias, get_args
 
 from annotated_types import Ge, Gt, Interval, Le, Lt
 
@@ -48,15 +48,6 @@ _SIDES: Final[dict[str, tuple[_Side, int]]] = {
 }
 """For each keyword, the end that it bounds and the offset that makes it inclusive."""
 _KEYWORDS: Final[dict[object, str]] = {Ge: "ge", Gt: "gt", Le: "le", Lt: "lt"}
-_MAPS: Final = (
-    "dict",
-    "Dict",
-    "defaultdict",
-    "DefaultDict",
-    "OrderedDict",
-    "Mapping",
-    "MutableMapping",
-)
 
 
 def field_bounds(
@@ -127,9 +118,7 @@ class _BoundsExtractor:
                 unqualified_name(head) == "Annotated"
             ):
                 return self._annotated_bounds(base, metadata, type_)
-            case ast.Subscript(head, ast.Tuple([key, value])), MapType() if unqualified_name(
-                head
-            ) in _MAPS and not self.dependencies.parameters_in(head):
+            case ast.Subscript(head, ast.Tuple([key, value])), MapType() if self._is_class(head):
                 is_sort = unqualified_name(key) in self.dependencies.arithmetic.sorts
                 if self.dependencies.parameters_in(key) and not is_sort:
                     raise LoweringError(
@@ -159,6 +148,11 @@ class _BoundsExtractor:
             case _:
                 self._require_concrete(type_)
                 return NoSymbolicBounds()
+
+    def _is_class(self, head: ast.expr) -> bool:
+        """Return whether `head` is no generic alias, which could add bounds to its arguments."""
+        is_alias = bool(get_args(evaluate_in(self.spec.file, head)))
+        return not (is_alias or self.dependencies.parameters_in(head))
 
     def _class_of(self, record: RecordType) -> ast.ClassDef | None:
         cls, namespace = self.spec.classes.get(record.name), self.spec.file.namespace
