@@ -102,10 +102,13 @@ def _subtract_bounds(type_: Type, bounds: Bounds | None, spec: PreparedSpec) -> 
             return replace(node, value=cast("int", spec.loaded.file.namespace[node.name]))
         return node
 
+    def remainder(actual: int | None, bound: Expr | None) -> int | None:
+        is_equal = bound is not None and evaluate(rewrite(bound, with_value), Env({}, {})) == actual
+        return None if is_equal else actual
+
     match type_, bounds:
         case IntType(), IntBounds(low, high):
-            ends = [end and evaluate(rewrite(end, with_value), Env({}, {})) for end in (low, high)]
-            return replace(type_, low=None, high=None) if ends == [type_.low, type_.high] else type_
+            return replace(type_, low=remainder(type_.low, low), high=remainder(type_.high, high))
         case MapType(), MapBounds(inner):
             return replace(type_, value=_subtract_bounds(type_.value, inner, spec))
         case RecordType(), RecordBounds(parts):
