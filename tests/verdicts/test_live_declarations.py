@@ -29,11 +29,11 @@ class Base(Counter):
 
 @pytest.fixture
 def check(tmp_path, capsys, monkeypatch):
-    def check(text, arguments=""):
+    def check(text, arguments="", options="--cross-check off"):
         monkeypatch.chdir(tmp_path)
         (tmp_path / "config.py").write_text(CONFIG, encoding="utf-8")
         (tmp_path / "spec.py").write_text(HEADER + text, encoding="utf-8")
-        code = run(f"check spec.py{arguments} --cross-check off".split())
+        code = run(f"check spec.py{arguments} {options}".split())
         return " ".join("".join(capsys.readouterr()).split()) + f" exit {code:d}"
 
     return check
@@ -392,7 +392,7 @@ class S(B):
         self.n += 1
         yield "a"
 """
-    assert "holds ok" in check(text, "::S")
+    assert "exit 0" in check(text, "::S", options="")
 
 
 def test_an_overridden_process_leaves_no_restart_budget(check):
@@ -412,7 +412,7 @@ class S(B):
         self.n += 1
         yield "a"
 """
-    assert "holds ok" in check(text, "::S")
+    assert "exit 0" in check(text, "::S", options="")
 
 
 def test_a_claim_that_a_mixin_defines_twice_is_refused(check):
@@ -482,3 +482,33 @@ class S(Counter):
     ratio: float = 0.5
 """
     assert "exit 0" in check(text)
+
+
+def test_a_parameter_has_the_annotation_that_python_evaluated(check):
+    text = """
+def setter(Key):
+    @action
+    def put(self, k: Key): self.n = k
+    return put
+Key = Literal[0, 1]
+class S(Spec):
+    n: int = 0
+    put = setter(Literal[0, 1, 2])
+    @invariant
+    def ok(self): return self.n < 2
+"""
+    assert "violated ok" in check(text)
+
+
+def test_an_infinite_type_beneath_a_wrapper_gets_a_warning(check):
+    text = """
+def logged(method):
+    return wraps(method)(lambda self, k: method(self, k))
+class S(Counter):
+    @action
+    @logged
+    def put(self, k: int): require(k in range(2))
+"""
+    output = check(text)
+    assert "warning[MC232]: `k` outside its guard" in output
+    assert "exit 0" in output

@@ -44,6 +44,7 @@ from modelcheck.loader.declarations import rules
 from modelcheck.loader.declarations.annotations import type_variables
 from modelcheck.loader.declarations.classes import Method, with_role
 from modelcheck.loader.errors.classes import NoActions, NoInit, UnboundedParameter, WrongSignature
+from modelcheck.loader.errors.typing import UncheckedBound
 from modelcheck.loader.spec_file import LoadedFile, find_spec_classes
 from modelcheck.loader.syntax import guard_domains
 from modelcheck.loader.user_modules import is_component_module
@@ -88,6 +89,7 @@ class _Declarer:
         self.root = self.members.collect(self.spec.cls, self.spec.span)
         # The same list: `_report_open_type` asks whether anything has been reported yet.
         self.diagnostics = self.members.diagnostics
+        self.warnings: list[Diagnostic] = []
         self.descriptions: dict[str, MethodDescription] = {}
         self.abstract: dict[str, LoadedSpec] = {}
         self.modules = loaded.local_modules()
@@ -153,7 +155,7 @@ class _Declarer:
             self.abstract,
             reasons=self.reasons,
             description=description,
-            warnings=self.members.warnings(),
+            warnings=(*self.members.warnings(), *dict.fromkeys(self.warnings)),
         )
 
     def _init(self) -> Function:
@@ -247,6 +249,8 @@ class _Declarer:
                 domain = _with_fallbacks(first, method, argument, hint)
                 if method.is_wrapped and (values := finite_values(hint)) is not None:
                     return ParameterDomain(partial(_with_values, domain, values), hint)
+                if method.is_wrapped:
+                    self.warnings.append(_wrapped_guard_warning(method, argument))
                 return ParameterDomain(domain, hint, field=_drawn_from(guard.guarded))
             values = finite_values(hint)
         is_logged = role is Role.ACTION and self.loaded.has_logged_arguments and is_immutable(hint)
@@ -340,6 +344,15 @@ def _with_fallbacks(
         raise SpecError(UnboundedParameter(name, text, help_, span=span, is_mistake=True))
 
     return domain
+
+
+def _wrapped_guard_warning(method: Method, argument: ast.arg) -> Diagnostic:
+    return UncheckedBound(
+        f"`{argument.arg}` outside its guard",
+        "a decorator runs before the guard, and might act on other values",
+        f"give `{argument.arg}` a finite type, or move the decorator's code into the method",
+        span=method.module.source.span(argument),
+    )
 
 
 def _with_values(domain: PyObject, values: Iterable[object], *earlier: object) -> list[object]:

@@ -77,9 +77,10 @@ class MemberCollector:
 
     def parameter_hint(self, method: classes.Method, argument: ast.arg) -> TypeHint:
         scope = annotation_scope(method.owner, method.module.namespace)
-        text = "object" if argument.annotation is None else ast.unparse(argument.annotation)
         span = method.module.source.span(argument)
-        hint = self.hints.analyse(text, scope, self.variables[method.path][method.owner], span)
+        hint = self.hints.analyse(
+            method.annotation(argument), scope, self.variables[method.path][method.owner], span
+        )
         self._parameter_hints.append(hint)
         return hint
 

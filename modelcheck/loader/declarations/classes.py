@@ -18,6 +18,7 @@ from typing import Final, cast
 from modelcheck.ir.claims import ROLES, RoleTraits
 from modelcheck.ir.collection_methods import MUTATING_METHODS
 from modelcheck.lang import Component, Spec
+from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.lang.order import is_a
 from modelcheck.lang.processes import replaced_members
@@ -81,6 +82,15 @@ class Method:
         """Whether a call runs other code first, so that the guards of `definition` may not lead."""
         name = getattr(getattr(self.function, "__code__", None), "co_name", None)
         return name != self.definition.name or hasattr(self.function, "__wrapped__")
+
+    def annotation(self, parameter: ast.arg) -> object:
+        """Return a parameter's annotation as Python evaluated it, or else its text."""
+        text = "object" if parameter.annotation is None else ast.unparse(parameter.annotation)
+        function = inspect.unwrap(self.function)
+        found = self.site.definition_of(function)
+        if found is None or found[0] is not self.definition:
+            return text
+        return raw_annotations(function).get(parameter.arg) or text
 
     def contains(self, span: Span) -> bool:
         """Return whether `span` starts in its definition."""
