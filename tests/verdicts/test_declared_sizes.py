@@ -103,6 +103,15 @@ def test_a_bound_is_symbolic_wherever_it_is_declared(write, monkeypatch, top, me
         (FROZEN, f"{INIT}self.r = {{Box(0)}}"),
         (FROZEN, f"{INIT}self.r = {{Box(0): True}}"),
         (KEYED, f"{INIT}self.r = Box(n=0)"),
+        ("", f"n = 0\n{INIT}self.n: Annotated[int, MultipleOf(N)] = 0"),
+        (
+            (
+                "@dataclass\nclass A:\n    n: int\n"
+                "@dataclass\nclass B(A):\n    n: Annotated[int, MultipleOf(N)]\n"
+                "@dataclass\nclass C(B): ..."
+            ),
+            "r: C = C(0)",
+        ),
         (SUBCLASS, "r: Base = Box(0)"),
         ("def le(n): return Le(min(n, 99))", "n: Annotated[int, le(N)] = 0"),
         (

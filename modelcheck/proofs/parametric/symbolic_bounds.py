@@ -17,7 +17,7 @@ from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.ir.expr import Arith, ArithOp, Expr
 from modelcheck.ir.module import Bounds, Field, IntBounds, MapBounds, NoSymbolicBounds, RecordBounds
-from modelcheck.ir.type_relations import erase_bounds, nested_types
+from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -57,11 +57,18 @@ def field_bounds(
 
     Raises: `LoweringError` (MC344) if they are symbolic and the field is not a counter.
     """
+    extractor = _BoundsExtractor(spec, field, dependencies)
     if annotation is None and not spec.file.has_outdated_bounds:
-        for node in (node for cls in dependencies.classes.values() for node in ast.walk(cls)):
-            if isinstance(node, ast.AnnAssign) and spec.file.source.span(node.target) == field.span:
-                annotation = node.annotation
-    return _BoundsExtractor(spec, field, dependencies).extract(annotation, field.type)
+        bases = (dependencies.classes.get(cls.__name__) for cls in spec.spec_class.__mro__)
+        for node in (node for cls in filter(None, bases) for node in ast.walk(cls)):
+            match node:
+                case ast.AnnAssign(target) if spec.file.source.span(target) == field.span:
+                    annotation = node.annotation
+                case ast.AnnAssign(ast.Attribute(attr=field.name), other):
+                    extractor.reject_dependent([other])  # steps may check it, though no type has it
+                case _:
+                    pass
+    return extractor.extract(annotation, field.type)
 
 
 def record_annotations(
@@ -78,20 +85,12 @@ def record_annotations(
                 yield from (annotation for _, annotation in _declarations(node, dependencies))
 
 
-def _declarations(
-    cls: ast.ClassDef, dependencies: Dependencies
-) -> Iterator[tuple[str | None, ast.expr]]:
-    """Yield the annotations of a record class and its bases, each with its field if it has one."""
+def _declarations(cls: ast.ClassDef, dependencies: Dependencies) -> Iterator[tuple[str, ast.expr]]:
+    """Yield the annotations of a record class and its bases, each with its field."""
     yield from field_annotations(cls)
     for node in ast.walk(cls):
-        match node:
-            case ast.AnnAssign(ast.Attribute(attr=name), annotation):
-                yield name, annotation
-            case ast.FunctionDef("__init__", arguments):
-                parameters = (x for x in ast.walk(arguments) if isinstance(x, ast.arg))
-                yield from ((None, x.annotation) for x in parameters if x.annotation)
-            case _:
-                pass
+        if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Attribute):
+            yield node.target.attr, node.annotation
     for name, base in dependencies.classes.items():
         if base.lineno < cls.lineno and any(name in names_in(node) for node in cls.bases):
             yield from _declarations(base, dependencies)
@@ -160,9 +159,9 @@ class _BoundsExtractor:
         return next((node for node in classes if cls and namespace.get(node.name) is cls), None)
 
     def _require_concrete(self, type_: Type) -> None:
-        self._reject_dependent(record_annotations(self.spec, type_, self.dependencies))
+        self.reject_dependent(record_annotations(self.spec, type_, self.dependencies))
 
-    def _reject_dependent(self, annotations: Iterable[ast.expr]) -> None:
+    def reject_dependent(self, annotations: Iterable[ast.expr]) -> None:
         for node in filter(self.dependencies.parameters_in, annotations):
             reason = f"`{ast.unparse(node)}` in line {node.lineno} {self._depends(node)}"
             raise LoweringError(self._error(reason))
@@ -170,14 +169,14 @@ class _BoundsExtractor:
     def _record_bounds(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
         annotations = dict(field_annotations(node))
         declarations = [*_declarations(node, self.dependencies)]
-        for name, part in type_.fields:
+        for name, _ in type_.fields:
             if name in annotations or self.spec.file.has_outdated_bounds:
                 continue
             candidates = [annotation for key, annotation in declarations if key == name]
             if len(candidates) == 1:
                 annotations[name] = candidates[0]
-            elif part != erase_bounds(part):  # its bounds may come from any of them
-                self._reject_dependent(x for key, x in declarations if key in {name, None})
+            else:  # its bounds may come from any of them
+                self.reject_dependent(candidates)
         return RecordBounds(
             tuple((name, self.extract(annotations.get(name), part)) for name, part in type_.fields)
         )
@@ -192,6 +191,9 @@ class _BoundsExtractor:
             return self.extract(base, type_)
         depends = self._depends(*metadata)
         match type_:
+            case IntType(None, None) if not self.spec.file.unproved_bounds:
+                # Only a check in the steps can have this bound, with its value at one size.
+                raise LoweringError(self._error(f"`{ast.unparse(metadata[0])}` {depends}"))
             case IntType() if not self.dependencies.parameters_in(base):
                 return self._interval_bounds(metadata)
             case ListType():
