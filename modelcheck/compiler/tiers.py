@@ -65,7 +65,17 @@ def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
     is no such class.
     """
     with reporting_deep_nesting(file.source):
-        return _lower_or_declare(file, name)
+        spec = _lower_or_declare(file, name)
+        if any(field.ghost for field in spec.module.fields) and _may_catch(file):
+            from modelcheck.compiler.checks.ghost_taint import ghost_warnings  # start-up time
+
+            spec = replace(spec, warnings=(*spec.warnings, *ghost_warnings(file, name)))
+        return spec
+
+
+def _may_catch(file: LoadedFile) -> bool:
+    modules = (module for module in file.local_modules() if not is_component_module(module.name))
+    return any(word in module.source.text for module in modules for word in ("try:", "suppress("))
 
 
 def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:

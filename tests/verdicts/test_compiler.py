@@ -386,6 +386,29 @@ class TestGhosts:
         assert outcome(check(ghost_spec(body, tier), *PYTHON_ENGINE)) == "holds"
 
 
+@pytest.mark.parametrize(
+    ("statement", "is_warned"),
+    [
+        ("self.g = min(self.past)", True),
+        ("self.past.popitem()", True),
+        ("self.g = 1 // self.g", True),
+        ("(self.g,) = self.past", True),
+        ("del self.past[0]", True),
+        ("if self.g: self.g = max(self.seen)", True),
+        ("self.g = len(self.past) % 2", False),
+        ("self.past[0] = {min(self.seen)}", False),
+    ],
+)
+def test_a_ghost_that_may_decide_whether_a_handler_runs_gets_a_warning(
+    statement, is_warned, tmp_path, capsys
+):
+    path = tmp_path / "spec.py"
+    body = f"try:;;     {statement};; except Exception: self.n = 1"
+    path.write_text(PRELUDE + ghost_spec(body, ""), encoding="utf-8")
+    assert run(["check", str(path), *PYTHON_ENGINE, "--cross-check", "off"]) == 0
+    assert ("warning[MC192]" in capsys.readouterr().err) == is_warned
+
+
 def test_a_ghost_of_a_component_in_a_list_may_be_assigned(check: Check) -> None:
     text = ghost_spec("self.parts[0].calls = self.g", ";; self.parts = [Part()]")
     assert outcome(check(text)) == "holds"

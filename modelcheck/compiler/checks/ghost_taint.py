@@ -30,6 +30,7 @@ from modelcheck import lang
 from modelcheck.ir.collection_methods import (
     MUTATING_METHODS,
     RAISING_METHODS,
+    SAFE_METHODS,
     Result,
     methods_returning,
 )
@@ -39,10 +40,10 @@ from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations.annotations import evaluated_annotations, is_ghost
 from modelcheck.loader.declarations.classes import marks_of, qualify
 from modelcheck.loader.declarations.component_defaults import default_stores
-from modelcheck.loader.errors.checks import GhostRead
+from modelcheck.loader.errors.checks import GhostRead, PossibleGhostRead
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.loader.syntax.traversal import child_nodes, scope_statements
+from modelcheck.loader.syntax.traversal import child_nodes, scope_statements, unqualified_name
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
@@ -54,6 +55,19 @@ _SELECTING: Final = methods_returning(Result.ITEM).union(
 """The library functions and methods that return an item of an argument, not a new object."""
 _COLLECTIONS: Final[tuple[type, ...]] = (MutableSet, MutableSequence, MutableMapping)
 _RAISING: Final = RAISING_METHODS - {"insert", "move_to_end", "popitem"}
+"""The methods on a ghost that reject a spec if a handler depends on them.  Others only warn."""
+_TOTAL: Final = SAFE_METHODS | {
+    "all",
+    "any",
+    "bool",
+    "frozenset",
+    "len",
+    "list",
+    "set",
+    "tuple",
+    "update",
+}
+_TOTAL_OPERATORS: Final = (ast.Add, ast.Sub, ast.Mult, ast.BitAnd, ast.BitOr, ast.BitXor)
 _SCALARS: Final = (int, float, str, Enum, Sort)
 _MAX_DEPTH: Final = 24
 _MAX_INLININGS: Final = 32
@@ -180,6 +194,16 @@ def check_ghost_flow(
     return tuple(sorted(analysis.diagnostics.values(), key=lambda diagnostic: diagnostic.span))
 
 
+def ghost_warnings(loaded: LoadedFile, name: str) -> tuple[Diagnostic, ...]:
+    """Warn of ghosts that may decide whether an exception is caught.
+
+    Requires: `check_ghost_flow` accepts the spec.
+    """
+    analysis = _TaintAnalysis(loaded, assumes_raising=True)
+    analysis.analyse_spec(loaded.get_spec(name).cls)
+    return tuple(sorted(analysis.diagnostics.values(), key=lambda diagnostic: diagnostic.span))
+
+
 def _methods_with_role(cls: type, role: Role) -> list[str]:
     return [name for name, mark in marks_of(cls).items() if mark.role is role]
 
@@ -222,6 +246,11 @@ def _evident_class(node: ast.expr, module: UserModule) -> object:
             return None
 
 
+def _suppresses(item: ast.withitem) -> bool:
+    manager = item.context_expr
+    return isinstance(manager, ast.Call) and unqualified_name(manager.func) == "suppress"
+
+
 def _merge(scopes: Sequence[Mapping[str, _Value]]) -> dict[str, _Value]:
     names = dict.fromkeys(name for scope in scopes for name in scope)
     return {name: _join(scope[name] for scope in scopes if name in scope) for name in names}
@@ -245,8 +274,10 @@ def _definitions(body: list[ast.stmt], prefix: str) -> Iterator[tuple[str, ast.F
 
 
 class _TaintAnalysis:
-    def __init__(self, loaded: LoadedFile) -> None:
+    def __init__(self, loaded: LoadedFile, *, assumes_raising: bool = False) -> None:
         self.loaded = loaded
+        self.assumes_raising = assumes_raising
+        """Whether an operation may raise unless it is known not to.  Reports are then warnings."""
         self.diagnostics: dict[tuple[Span, str], Diagnostic] = {}
         self.instances: list[_Instance] = []
         self.frames: list[_Frame] = []
@@ -292,8 +323,13 @@ class _TaintAnalysis:
 
     def _report(self, source: _Source | None, usage: str) -> None:
         if source is not None:
-            diagnostic = GhostRead(source.name, usage, span=source.span)
+            kind = PossibleGhostRead if self.assumes_raising else GhostRead
+            diagnostic = kind(source.name, usage, span=source.span)
             self.diagnostics.setdefault((source.span, usage), diagnostic)
+
+    def _may_raise(self, source: _Source | None) -> None:
+        if self.assumes_raising and not self.frames[-1].is_in_observer:
+            self.failing_read = self.failing_read or source
 
     def _read_at(self, value: _Value, node: ast.expr) -> _Value:
         """Return `value`, with its taint located at `node` unless that is in the package."""
@@ -405,8 +441,10 @@ class _TaintAnalysis:
                 self._assignment(targets, value, control)
             case ast.AnnAssign(target, _, ast.expr() as value):
                 self._assignment([target], value, control)
-            case ast.AugAssign(target, _, operand):
+            case ast.AugAssign(target, operator, operand):
                 old, value = self._evaluate(target, control), self._evaluate(operand, control)
+                if not isinstance(operator, _TOTAL_OPERATORS):
+                    self._may_raise(value.taint() or control)
                 aliases = tuple(x for x in old.references if _is_of(x.annotation, _COLLECTIONS))
                 self._mutate(_Value(None, aliases), value.taint() or control)
                 self._assign(target, _Value(value.taint()) | old, control)
@@ -434,6 +472,8 @@ class _TaintAnalysis:
                 self._match(node, control)
             case ast.Try() | ast.TryStar():
                 self._try(node, control)
+            case ast.With(items, body) if self.assumes_raising and any(map(_suppresses, items)):
+                self._try(ast.Try(body, [ast.ExceptHandler(None, None, [])], [], []), control)
             case ast.FunctionDef(name):
                 frame.locals[name] = self._closure(node)
             case _:
@@ -485,6 +525,7 @@ class _TaintAnalysis:
         for statement in node.body:
             self._block([statement], control or (self.failing_read if node.handlers else None))
         failing, self.failing_read = self.failing_read, outer
+        self._may_raise(failing)  # The handlers may not match.
         self._branches(
             [node.orelse, *(handler.body for handler in node.handlers)], failing or control
         )
@@ -493,6 +534,7 @@ class _TaintAnalysis:
     def _fail(self, control: _Control) -> None:
         """Report a failure under `control`, unless it is a component's own precondition."""
         frame = self.frames[-1]
+        self._may_raise(control)
         if control is not None and control != frame.excused and not frame.is_in_observer:
             owner = control.name.rpartition(".")[0]
             receivers = (frame.function.receiver or _CLEAN).references
@@ -528,12 +570,16 @@ class _TaintAnalysis:
             case ast.Name(name):
                 self.frames[-1].locals[name] = value | _Value(control)
             case ast.Tuple(items) | ast.List(items):
+                self._may_raise(value.taint() or control)
                 for node in items:
                     self._assign(node, value.item(), control)
             case ast.Starred(inner):
                 self._assign(inner, value.wrapped(), control)
             case ast.Subscript(container, key):
                 owner, index = self._evaluate(container, control), self._evaluate(key, control)
+                is_dict = all(_is_of(x.annotation, dict) for x in owner.references)
+                if isinstance(target.ctx, ast.Del) or not is_dict:
+                    self._may_raise(owner.taint() or index.taint() or control)
                 self._mutate(owner, index.taint() or value.taint() or control, value)
             case ast.Attribute(container, name):
                 owner = self._evaluate(container, control)
@@ -581,6 +627,7 @@ class _TaintAnalysis:
                 self._mutate(_Value(None, inserting), index.taint() or control)
                 result = owner.item() | _Value(index.taint())
                 self.failing_read = self.failing_read or result.taint()
+                self._may_raise(control)
                 return result.wrapped() if isinstance(key, ast.Slice) else result
             case ast.Call():
                 return self._call(node, control, is_statement=False)
@@ -611,8 +658,11 @@ class _TaintAnalysis:
                 return self._evaluate_all(child_nodes(node), control).wrapped()
             case ast.Starred(operand):
                 return self._evaluate(operand, control).item()
-            case ast.BinOp(left, _, right):
-                return self._evaluate_all((left, right), control).item().wrapped()
+            case ast.BinOp(left, operator, right):
+                first, second = self._evaluate(left, control), self._evaluate(right, control)
+                if not isinstance(operator, _TOTAL_OPERATORS):
+                    self._may_raise(second.taint() or control)
+                return (first | second).item().wrapped()
             case _:
                 return _Value(self._evaluate_all(child_nodes(node), control).taint())
 
@@ -713,6 +763,8 @@ class _TaintAnalysis:
             self._mutate(changed, source or control)
         if name in _RAISING:
             self.failing_read = self.failing_read or source
+        if name not in _TOTAL:
+            self._may_raise(source or control)
         if name in _SELECTING:
             items = receiver if receiver.references else _join(arguments[:1])
             return _Value(source) | items.item() | _join(arguments[1:])

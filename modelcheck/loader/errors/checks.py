@@ -168,6 +168,15 @@ class GhostRead(Diagnostic):
     use: str
 
 
+class PossibleGhostRead(GhostRead):
+    """A ghost field may decide whether an exception is caught."""
+
+    severity = "warning"
+
+    name: str  # again, since a diagnostic gets its fields only when it is first instantiated
+    use: str
+
+
 class ZeroCountObserved(NotCompilable):
     """A bag's keys are observed after one of its counts may have dropped to zero."""
 
