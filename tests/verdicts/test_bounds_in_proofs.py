@@ -186,3 +186,19 @@ def test_the_gate_names_the_unproved_bound(for_all):
     result = reprove(prepare_single_spec("room.py", ()), ["claim"], None, for_all, 0)
     assert not result.proved
     assert "the upper bound of `x`" in dict(result.void)["claim"]
+
+
+@pytest.mark.usefixtures("without_inference")
+@both_encodings
+@pytest.mark.parametrize(
+    ("test", "is_proved"), [("self.x < 2", True), ("self.x < 2 or self.x > 900", False)]
+)
+def test_a_table_must_not_miss_once_its_bound_is_dropped(prove, options, test, is_proved):
+    rest = f"""\
+    @action
+    def show(self):
+        require({test})
+        self.sign = f"{{self.x}}"
+"""
+    write("x: Few = 0; sign: str = ''", "self.x += 1", "self.sign != '950'", rest)
+    assert (prove(*options)[0] == "holds") == is_proved

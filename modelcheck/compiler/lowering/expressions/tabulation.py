@@ -30,6 +30,7 @@ from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.source.span import Span
 
 MAX_ENTRIES: Final = 1024
+_OPEN_RANGE_ENTRIES: Final = 32
 
 
 def tabulate(
@@ -49,6 +50,8 @@ def tabulate(
     `integers`, the table has only these for an integer operand, whatever its bounds.
     """
     types = [infer_type(operand, scope) for operand in operands]
+    if scope.context.loaded.unproved_bounds:  # the proof then shows that no lookup misses
+        types = [*map(_close_range, types)]
     reads_pool = any(ty.STR in type_relations.string_types(type_) for type_ in types)
     domains = [
         _fixed_value(operand) or _values_of(type_, scope, integers)
@@ -85,6 +88,17 @@ def tabulate(
         key = MakeRecord(parts, ty.tuple_type(tuple(part.type for part in parts)), span=span)
     table = lookup_in_table(entries, key, joined if entries else result, span)
     return replace(table, is_presumed=bool(integers))
+
+
+def _close_range(type_: Type) -> Type:
+    """Return the first few values of a range that has only one end; any other type as it is."""
+    match type_:
+        case ty.IntType(int(low), None):
+            return ty.IntType(low, low + _OPEN_RANGE_ENTRIES - 1)
+        case ty.IntType(None, int(high)):
+            return ty.IntType(high - _OPEN_RANGE_ENTRIES + 1, high)
+        case _:
+            return type_
 
 
 def lookup_in_table(
