@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import Bounds, IntBounds, MapBounds
@@ -16,6 +16,9 @@ from modelcheck.ir.type_relations import erase_bounds
 from modelcheck.ir.types import Type
 
 _T = TypeVar("_T")
+
+CHECKED_BOUNDS: Final = "the bounds that steps check, such as `MinLen` and `MultipleOf`"
+"""One name for those of `rewrites.bound_checks`, which are also dropped with any other bound."""
 
 
 def without_bounds(type_: Type, place: str, is_dropped: Callable[[str], bool]) -> Type:

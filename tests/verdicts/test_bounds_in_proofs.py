@@ -18,7 +18,7 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 SPEC = """\
 from collections import Counter
 from typing import Annotated, Literal, NamedTuple
-from annotated_types import Interval, MaxLen
+from annotated_types import Interval, MaxLen, MinLen
 from modelcheck import *
 N = 2
 class P(Symmetric, size=2): ...
@@ -51,6 +51,13 @@ KINDS = {
     "range": (*COUNT, "self.x < 950", "self.x != -9", "upper bound of `x`"),
     "lower end": ("x: Far = 900", "self.x -= 1", "self.x > -9", "self.x != 950", "lower bound"),
     "length": (*LOG, "len(self.x) < 9", "all(self.x)", "`len(x)`"),
+    "check before a return": (
+        "x: Annotated[list[bool], MinLen(1), MaxLen(2)] = [True]; n: Far = 0",
+        "require(self.n < 900); self.n += 1\n        if self.n == 900: self.x = []; return",
+        "len(self.x) > 0",
+        "self.n != -9",
+        "`MinLen`",
+    ),
     "numbers": ("x: Literal[1, 3] = 1", "self.x += 2", "self.x < 9", "self.x > 0", "`Literal`"),
     "strings": (
         "x: Literal['a', 'b'] = 'a'; y: str = 'c'; z: bool = False",
@@ -158,6 +165,13 @@ def test_an_initial_state_beyond_a_bound_counts(prove):
     rest = "    @init\n    def start(self):\n        self.x = oneof(range(5))"
     write("x: Few", "require(self.x > 9)", "self.x < 4", rest)
     assert prove()[0] == "inconclusive"
+
+
+def test_a_bound_without_an_encoding_costs_no_proof(capsys):
+    write("x: Annotated[set[int], MaxLen(3)] = set()", "self.x.add(1)", "0 not in self.x")
+    assert run(["prove", "room.py", *SORT, "--certificate", "proof.json"]) == 0
+    assert "does not show that all the bounds of `x`" in " ".join(capsys.readouterr().out.split())
+    assert run(["prove", "--recheck", "proof.json"]) == 0
 
 
 @both_encodings

@@ -29,7 +29,7 @@ from pathlib import Path
 
 from modelcheck.compiler.pipeline import lower
 from modelcheck.ir.module import NormalModule
-from modelcheck.ir.named_bounds import without_symbolic_bounds
+from modelcheck.ir.named_bounds import CHECKED_BOUNDS, without_symbolic_bounds
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs import budgets
@@ -103,8 +103,10 @@ class ParameterizedProver:
     @cached_property
     def normal(self) -> NormalModule:
         """The spec in normal form, after checking that it is the same at other sizes."""
-        spec, unbounded = self.spec, self._unbounded_sorts
-        if unbounded.dropped_bounds or has_guarded_scalars(spec.loaded.module):
+        spec, unbounded = self._generalised_spec, self._unbounded_sorts
+        if self._unchecked_fields:
+            file = replace(spec.loaded.file, unproved_bounds=frozenset({CHECKED_BOUNDS}))
+            spec = replace(spec, loaded=replace(spec.loaded, file=file))
             spec = reload_without_bounds(spec, unbounded.source)
         if self.is_trial:
             return self._normalise_without_symbolic_bounds(spec)
@@ -115,6 +117,25 @@ class ParameterizedProver:
             unbounded.derived,
             {},  # no counters, since their bounds have been erased
         )
+
+    @cached_property
+    def _generalised_spec(self) -> PreparedSpec:
+        spec, unbounded = self.spec, self._unbounded_sorts
+        if unbounded.dropped_bounds or has_guarded_scalars(spec.loaded.module):
+            return reload_without_bounds(spec, unbounded.source)
+        return spec
+
+    @cached_property
+    def _unchecked_fields(self) -> tuple[str, ...]:
+        """The fields with `CHECKED_BOUNDS`, if one has no encoding, as `MaxLen` of a `set[int]`."""
+        spec = self._generalised_spec
+        if spec.loaded.field_hints:
+            try:
+                self._encode(proof_form(self._normalise_without_symbolic_bounds(spec)))
+            except EncodingError as error:
+                if any(error.span == each.span for each in spec.loaded.module.fields):
+                    return (*spec.loaded.field_hints,)
+        return ()
 
     @cached_property
     def form(self) -> ProofForm:
@@ -133,7 +154,10 @@ class ParameterizedProver:
     @property
     def abstractions(self) -> tuple[str, ...]:
         """Sentences for the reports: what the proofs generalise or drop, and so do not show."""
-        return (*self._unbounded_sorts.describe_abstractions(), *self.form.notes())
+        notes = [*self._unbounded_sorts.describe_abstractions(), *self.form.notes()]
+        if fields := quote_names(self._unchecked_fields):
+            notes.append(f"`evaluation` does not show that all the bounds of {fields} hold.")
+        return tuple(notes)
 
     def _normalise_without_symbolic_bounds(self, spec: PreparedSpec) -> NormalModule:
         """Lower counters again as plain integers, so that no type has a bound of one size."""
@@ -163,12 +187,12 @@ class ParameterizedProver:
     def conditions(self) -> VerificationConditions:
         """The verification conditions of the spec."""
         with reporting_encoding_errors(self.spec):
-            system = self._encode(self.form)
+            system = self._encode(self.form, lacks_checks=bool(self._unchecked_fields))
             return verification_conditions(
                 system, self.deadline.check_cancelled, for_certificate=self.for_certificate
             )
 
-    def _encode(self, form: ProofForm) -> FirstOrderSystem:
+    def _encode(self, form: ProofForm, *, lacks_checks: bool = False) -> FirstOrderSystem:
         unbounded, unproved = self._unbounded_sorts, self.spec.loaded.file.unproved_bounds
         counters = {
             name: without_symbolic_bounds(bounds, name, unproved.__contains__)
@@ -182,7 +206,7 @@ class ParameterizedProver:
             counters,
             arbitrary=unbounded.arbitrary,
             sizes=unbounded.sizes,
-            has_dropped_bounds=bool(unbounded.dropped_bounds),
+            has_dropped_bounds=lacks_checks or bool(unbounded.dropped_bounds),
         )
 
     @cached_property

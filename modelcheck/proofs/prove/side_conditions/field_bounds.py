@@ -13,6 +13,10 @@ proof of `evaluation` shows that there is none.  Without one, `FieldBounds` trie
 For example, let `taken` range from 0 to 3 and count any number of clients.  The upper bound is
 dropped, and the lower one is proved.  Then `taken != -1` is proved again, and `taken <= 5` is not.
 
+`CHECKED_BOUNDS` fail like any error, whose successor an encoding may lack.  With fixed sorts, any
+error therefore counts as an overflow.  A first-order proof drops them at once: they are not among
+its hypotheses, and z3 may not answer a query about the size of a set.
+
 Soundness rests only on the last round, which asks about the whole type of each field.  The
 questions about single bounds merely choose what to drop.
 """
@@ -25,7 +29,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple, TypeAlias
 
-from modelcheck.ir.named_bounds import single_bounds
+from modelcheck.ir.named_bounds import CHECKED_BOUNDS, single_bounds
 from modelcheck.ir.types import Type
 from modelcheck.limits import CancelledError, Deadline
 from modelcheck.passes.normal_form import normalise
@@ -56,11 +60,6 @@ LemmaSearch: TypeAlias = Callable[[PreparedSpec, tuple[str, ...], list[str], Dea
 """Proposes methods for a spec, its symbolic parameters and some claims.  It is not trusted."""
 
 _TABLES: Final = "the range of a lookup table"
-_CHECKS: Final = "the bounds that steps check, such as `MinLen` and `MultipleOf`"
-"""These fail like any error (`rewrites.bound_checks`), which has no successor if sorts are fixed.
-
-So there, any error counts as an overflow.  They are dropped together, and with any other bound.
-"""
 
 
 class _Round(NamedTuple):
@@ -126,6 +125,8 @@ class FieldBounds:
         if deadline.has_expired or deadline.is_interrupted():  # else every proof so far is lost
             deadline = deadline.after_limit(budgets.BOUNDS_GRACE_S, budgets.BOUNDS_GRACE_S)
         if isinstance(encoding, VerificationConditions):
+            if self.spec.loaded.field_hints:
+                return False
             known = {name: each for name, each in encoding.invariants.items() if name in proved}
             queries = _overflow_queries(encoding)
             conditions = replace(encoding, invariants=known, queries=queries)
@@ -170,7 +171,7 @@ class FieldBounds:
         """Drop bounds until the rest are proved; return the claims that stand, and the spec."""
         fields = self.spec.loaded.module.fields
         droppable = {name for each in fields for name in single_bounds(each.type, each.name)}
-        droppable.add(_CHECKS)
+        droppable.add(CHECKED_BOUNDS)
         with suppress(ConfigError, SpecError):  # a spec may have no encoding without its bounds
             while True:
                 dropped = spec.loaded.file.unproved_bounds
@@ -190,6 +191,8 @@ class FieldBounds:
         if not is_first_order(spec.loaded.module, self.for_all):
             with suppress(ConfigError):  # only the other encoding has unbounded collections
                 return self._prove_with_fixed_sorts(spec, names)
+        if spec.loaded.field_hints:
+            return _Round(set(), {CHECKED_BOUNDS})
         prover = ParameterizedProver(spec, self.for_all, self.deadline, for_certificate=False)
         conditions = prover.conditions
         if limited_loops(prover.form.normal.module):
@@ -245,7 +248,7 @@ def _overflows(
     for step in steps:
         cases[_TABLES].append(conj(step.raises, disj_all(step.table_misses)))
         if spec.loaded.field_hints:
-            cases[_CHECKS].append(step.raises)
+            cases[CHECKED_BOUNDS].append(step.raises)
         for name, type_, value in step.written:
             cases[f"the bounds of `{name}`"].append(conj(step.completes, neg(step.fits[name])))
             for bound, only in single_bounds(type_, name).items():
