@@ -48,7 +48,8 @@ def without_bounds(type_: Type, place: str, is_dropped: Callable[[str], bool]) -
         case ty.RecordType(name, fields) if ty.is_tuple(name):
             return replace(type_, fields=tuple((at, inner(part, f"[{at}]")) for at, part in fields))
         case ty.RecordType(name, fields):
-            parts = ((key, without_bounds(of, f"{name}.{key}", is_dropped)) for key, of in fields)
+            owner = name.partition("__at__")[0]  # the frames of a process are named after it
+            parts = ((key, without_bounds(of, f"{owner}.{key}", is_dropped)) for key, of in fields)
             return replace(type_, fields=tuple(parts))
         case _:
             return type_

@@ -167,6 +167,19 @@ def test_an_initial_state_beyond_a_bound_counts(prove):
     assert prove()[0] == "inconclusive"
 
 
+@pytest.mark.usefixtures("without_inference")
+def test_the_bound_of_a_saved_local_is_named_after_its_process(prove):
+    rest = """    @process
+    def count(self):
+        i: Far = 0
+        while True:
+            yield
+            self.x = i > 950
+            i += 1"""
+    write("x: bool = False", "pass", "not self.x", rest)
+    assert "the upper bound of `count.i`" in prove()[1]
+
+
 def test_a_bound_without_an_encoding_costs_no_proof(capsys):
     write("x: Annotated[set[int], MaxLen(3)] = set()", "self.x.add(1)", "0 not in self.x")
     assert run(["prove", "room.py", *SORT, "--certificate", "proof.json"]) == 0
