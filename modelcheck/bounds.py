@@ -66,6 +66,9 @@ class BoundsChecker:
             yield from self._record_violations(obj, hint.records, place, set())
         if hint.options:
             options = [option for option in hint.members if option.describes(obj)]
+            if not options and obj is not None:  # As for one `Literal`, no other class is valid.
+                members = [option for option in hint.members if option.cls is not NoneType]
+                options = members if all(option.literals for option in members) else []
             found = [next(self.violations(obj, option, place), None) for option in options]
             if None not in found:  # A union is violated only if each option of that class is.
                 yield from filter(None, found)
@@ -84,8 +87,9 @@ class BoundsChecker:
         seen.add(id(obj))
         if (own := records.get(type(obj))) is not None:
             yield from self.violations(obj, own, place)
-        names = getattr(obj, "__dict__", None) or getattr(type(obj), "__match_args__", ())
-        untyped = TypeHint(arguments=(_ANY,), attributes=dict.fromkeys(names, _ANY))
+        names = [*getattr(obj, "__dict__", ()), *getattr(type(obj), "__match_args__", ())]
+        names += (name for base in type(obj).__mro__ for name in vars(base).get("__slots__", ()))
+        untyped = TypeHint(type(obj), arguments=(_ANY,), attributes=dict.fromkeys(names, _ANY))
         for part, _, name in _parts(obj, untyped, place, self.show):
             yield from self._record_violations(part, records, name, seen)
 
@@ -94,7 +98,7 @@ def _parts(
     obj: PyObject, hint: TypeHint, place: str, show: Callable[[PyObject], str]
 ) -> Iterator[tuple[PyObject, TypeHint, str]]:
     """Yield the attributes and contents of an object, each with its hint and its place."""
-    for name, inner in hint.attributes.items():
+    for name, inner in hint.attributes_of(type(obj)).items():
         if name.isdecimal() and int(name) < len(obj):  # an item of a tuple of fixed length
             yield obj[int(name)], inner, f"{place}[{name}]"
         elif hasattr(obj, name):
@@ -130,7 +134,7 @@ def _limit_violations(
     for name, limit in limits:
         if name in _COMPARISONS:
             if is_a(obj, Real) and not _COMPARISONS[name](obj, limit):
-                yield f"{place} is {show(obj)}, outside {_interval(dict(limits))}"
+                yield f"{place} is {show(obj)}, outside {_interval(dict(limits) | {name: limit})}"
         elif name == "multiple_of" and is_a(obj, Real) and obj % limit:
             yield f"{place} is {show(obj)}, not a multiple of {limit}"
         elif name == "max_length" and is_a(obj, Sized) and len(obj) > limit:

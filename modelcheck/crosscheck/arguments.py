@@ -7,6 +7,7 @@ elsewhere shows the step that it lost.
 from __future__ import annotations
 
 import dis
+import inspect
 import typing
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -18,7 +19,7 @@ from types import CodeType, NoneType, UnionType
 from typing import Annotated, Final, Literal, NamedTuple
 
 from modelcheck.crosscheck import values as plain
-from modelcheck.crosscheck.bounds import class_constants
+from modelcheck.crosscheck.bounds import unambiguous_names
 from modelcheck.crosscheck.instance import LiveInstance, Move
 from modelcheck.lang import Monotonic
 from modelcheck.lang.lazy_annotations import signature_of
@@ -148,9 +149,10 @@ def _class_name(value: plain.Plain) -> str:
 def _parameter_domains(method: Callable[..., object]) -> list[_Domain]:
     names = signature_of(method).parameters
     try:
-        owner = getattr(method, "__globals__", {}).get(method.__qualname__.partition(".")[0])
-        constants = class_constants(owner) if isinstance(owner, type) else None
-        hints = typing.get_type_hints(method, localns=constants, include_extras=True)
+        scope = inspect.unwrap(method).__globals__
+        if isinstance(owner := scope.get(method.__qualname__.partition(".")[0]), type):
+            scope = unambiguous_names(owner, scope)
+        hints = typing.get_type_hints(method, scope, {}, include_extras=True)
     except Exception:  # noqa: BLE001  # annotations are arbitrary expressions
         return [_Domain()] * len(names)
     return [_domain(hints[name]) if name in hints else _UNANNOTATED for name in names]

@@ -27,12 +27,10 @@ _LENGTH_TESTS: Final[dict[str, Callable[[int, int], bool]]] = {
 }
 
 
-def class_constants(cls: type) -> dict[str, object]:
-    """Return the attributes that an annotation in the class may name."""
-    fields = {name for name in raw_annotations(cls) if not name[0].isupper()}
-    return {
-        x: obj for x, obj in vars(cls).items() if x not in fields and not hasattr(obj, "__get__")
-    }
+def unambiguous_names(cls: type, namespace: Mapping[str, object]) -> dict[str, object]:
+    """Return the globals and the attributes of a class, except those on which they disagree."""
+    own = {name: obj for name, obj in vars(cls).items() if not hasattr(obj, "__get__")}
+    return {name: obj for name, obj in {**own, **namespace}.items() if own.get(name, obj) is obj}
 
 
 class DeclaredBounds:
@@ -46,7 +44,7 @@ class DeclaredBounds:
         if cls not in self._annotations:
             found = self._annotations[cls] = dict[str, PyObject]()
             for base in reversed(cls.__mro__):
-                scope = {**self._namespaces.get(base.__module__, {}), **class_constants(base)}
+                scope = unambiguous_names(base, self._namespaces.get(base.__module__, {}))
                 for name, raw in raw_annotations(base).items():
                     text: PyObject = getattr(raw, "__forward_arg__", raw)
                     found[name] = text

@@ -172,7 +172,7 @@ def check_value_classes(
         if (
             cls.__module__ not in by_name
             or cls in spec.__mro__
-            or issubclass(cls, Spec | Component)
+            or any(issubclass(user, Spec | Component) for user in (cls, *type.__subclasses__(cls)))
         ):
             continue
         for name, member in vars(cls).items():

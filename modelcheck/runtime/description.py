@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import takewhile
 from numbers import Number
 from typing import Final, NamedTuple
 
+from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
@@ -72,6 +74,14 @@ class TypeHint:
         """The hint without the bounds of its parts, which never exclude a member of a guard."""
         options = tuple(option.outermost for option in self.options)
         return TypeHint(self.cls, options, self.literals, limits=self.limits)
+
+    def attributes_of(self, cls: type) -> dict[str, TypeHint]:
+        """Return the `attributes`, except those that the subclass `cls` annotates again."""
+        if cls is self.cls or not self.attributes or issubclass(cls, Collection):
+            return self.attributes  # The subclasses of a collection are not among the `records`.
+        subclasses = takewhile(lambda base: base is not self.cls, cls.__mro__)
+        replaced = {name for base in subclasses for name in raw_annotations(base)}
+        return {name: hint for name, hint in self.attributes.items() if name not in replaced}
 
     def walk(self) -> list[TypeHint]:
         """Return this hint and all that it refers to, each once."""

@@ -68,6 +68,8 @@ GENERIC = """
         def __init__(self) -> None: self.items = set()
         def add(self, item: T) -> None: self.items.add(item)
 """
+NESTED = "class Outer:\n    @dataclass\n    class Inner:\n        n: Even"
+SLOTS = f"{RECORDS}\n    @dataclass(slots=True, kw_only=True)\n    class Box:\n        part: object"
 VIOLATIONS = {  # the top of the file, the fields, the step and the error
     "initial state": ("", "x: Even = 1", "pass", "x is 1, not a multiple of 2"),
     "early return": ("", "x: Even = 0", "self.x = 1\nif self.x: return\nself.x = 0", "x is 1"),
@@ -82,6 +84,10 @@ VIOLATIONS = {  # the top of the file, the fields, the step and the error
     "tuples": ("", "x: tuple[int] | tuple[int, Even] = (1,)", "self.x = (1, 1)", "x[1] is 1"),
     "count": ("", "x: Annotated[Counter[int], Ge(2)] = Counter()", "self.x[0] = 1", "x[0] is 1"),
     "ordered": ("", "x: OrderedDict[int, Even] = OrderedDict()", "self.x[0] = 1", "x[0] is 1"),
+    "nested class": (NESTED, "x = Outer.Inner(0)", "self.x = Outer.Inner(1)", "x.n is 1"),
+    "slot": (SLOTS, "x: Box = Box(part=Child(0))", "self.x.part = Child(1)", "x.part.n is 1"),
+    "literals": ("", "x: Literal['a'] | None = None", "self.x = [3, 'a'][0]", "x is 3"),
+    "two ranges": ("", "x: Annotated[Small, Le(9)] = 0", "self.x = 4", "outside 0..3"),
     "class constant": ("M = 9", "M = 1\nx: Annotated[int, Le(M)] = 0", "self.x = 2", "x is 2"),
 }
 
@@ -110,6 +116,41 @@ def test_annotations_see_the_constants_of_their_class_but_not_its_methods(tier: 
     """
     write(members, tier, step("self.set(n)", "n: Annotated[int, Interval(ge=0, le=MOST)]"))
     assert mc("check") == mc("check -p MOST=3") == 0
+
+
+@TIERS
+def test_a_class_constant_does_not_hide_a_global_from_the_members_above_it(tier: str) -> None:
+    bound = "Annotated[int, Interval(ge=0, le=N)]"
+    claim = "@invariant\ndef low(self): return self.x < 2"
+    write(f"x: {bound} = 0", tier, step("self.x = n", f"n: {bound}"), claim, "N: Final = 1")
+    assert mc("check") == 12
+
+
+def test_a_field_may_have_the_name_of_its_class() -> None:
+    write("PC: PC = PC.A", step("self.PC = to", "to: PC"), top="class PC(Enum): A = 1; B = 2")
+    assert mc("check") == 0
+
+
+@pytest.mark.parametrize(
+    ("top", "own"), [("Cap = 3", "Cap: int = 0"), ("cap = 0", "cap: Final = 3")]
+)
+def test_the_cross_check_accepts_a_name_of_both_module_and_class(top: str, own: str) -> None:
+    write(own, f"x: Annotated[int, Le({top[:3]})] = 0", step("self.x = 2"), top=top)
+    assert mc("check") == 0
+
+
+@TIERS
+@pytest.mark.parametrize(("own", "n", "code"), [("int", 1, 0), ("Small", 1, 0), ("Small", 4, 75)])
+def test_a_record_may_override_an_annotation(own: str, n: int, code: int, tier: str) -> None:
+    top = f"{RECORDS}\n    @dataclass(frozen=True)\n    class Other(Child):\n        n: {own}"
+    write("x: Child = Child(0)", tier, step(f"self.x = Other({n})"), top=top)
+    assert mc("check") == code
+
+
+def test_the_mixin_of_another_spec_may_be_instantiated() -> None:
+    top = "class Mixin:\n    @action\n    def go(self): ...\nclass T(Mixin, Spec): ...\nMixin()"
+    write("ratio: float = 0.5", step("pass"), top=top)
+    assert mc("check") == 0
 
 
 def test_an_annotation_may_name_a_nested_enum() -> None:

@@ -76,7 +76,7 @@ class MemberCollector:
     _parameter_hints: list[TypeHint] = field(default_factory=list[TypeHint])
 
     def parameter_hint(self, method: classes.Method, argument: ast.arg) -> TypeHint:
-        scope = annotation_scope(method.owner, method.module.namespace)
+        scope = annotation_scope(method.owner, method.name, method.module.namespace)
         span = method.module.source.span(argument)
         hint = self.hints.analyse(
             method.annotation(argument), scope, self.variables[method.path][method.owner], span
@@ -135,7 +135,7 @@ class MemberCollector:
             if factory := constructed.get(name) or as_factory(get_origin(declared) or declared):
                 nested[name] = factory, declared, span
             elif declaration.has_field(name):
-                scope = annotation_scope(owner.cls, owner.module.namespace)
+                scope = annotation_scope(owner.cls, name, owner.module.namespace)
                 hint = self.hints.with_records(
                     self.hints.analyse(declared or Any, scope, variables[owner.cls], span)
                 )

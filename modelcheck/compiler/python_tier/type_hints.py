@@ -6,7 +6,7 @@ import re
 import types
 import typing
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping, Sized
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sized
 from dataclasses import is_dataclass, replace
 from enum import Enum, Flag
 from functools import cached_property
@@ -86,8 +86,8 @@ class HintAnalyser:
         hints = {
             cls: self._class_hint(cls)
             for module in modules
-            for cls in module.namespace.values()
-            if isinstance(cls, type) and not issubclass(cls, (Spec, Component, dict))
+            for cls in _classes_in(module.namespace)
+            if not issubclass(cls, (Spec, Component, dict))
             if frame_label(cls.__name__) is None  # Its field names every frame.
         }
         return {
@@ -217,8 +217,8 @@ class HintAnalyser:
                 continue
             body = self._file and find_class_body(base, self._file)
             spans = body.annotation_spans if body else {}
-            scope = type_annotations.annotation_scope(base, namespace)
             for name, annotation in raw_annotations(base).items():
+                scope = type_annotations.annotation_scope(base, name, namespace)
                 # A `TypedDict` has copies of the items of its bases, which may be in other modules.
                 home = self._namespace_of(getattr(annotation, "__forward_module__", None) or "")
                 parts[name] = self.analyse(annotation, home or scope, variables, spans.get(name))
@@ -228,6 +228,14 @@ class HintAnalyser:
                     if any(part.has_bounds or part.warnings for part in own.walk()):
                         parts.setdefault(store.name, own)
         return hint
+
+
+def _classes_in(namespace: Mapping[str, object], prefix: str = "") -> Iterator[type]:
+    """Yield the classes of a namespace, and those that are defined within them."""
+    for value in namespace.values():
+        if isinstance(value, type) and value.__qualname__.startswith(prefix):
+            yield value
+            yield from _classes_in(vars(value), f"{value.__qualname__}.")
 
 
 def _is_open(hint: TypeHint) -> bool:

@@ -247,9 +247,10 @@ class _TestBuilder:
                 has_length = ty.is_dict_record(type_) or not type_.by_class
                 if has_length and not is_within_bounds(fields, TypeHint(limits=hint.limits)):
                     yield _FALSE
-                own = self._records.get(self._classes.get(name, tuple), hint)
+                cls = self._classes.get(name, tuple)
+                own = self._records.get(cls, hint)
                 for key, part in fields:
-                    inner = (own.attributes | own.items).get(key, _ANY)
+                    inner = (own.attributes_of(cls) | own.items).get(key, _ANY)
                     yield from self.tests(ex.Attribute(value, key, part, span=span), inner, depth)
             case _:
                 yield from self._collection_tests(value, hint, depth)

@@ -10,6 +10,7 @@ import types
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache, partial
+from itertools import dropwhile
 from types import CodeType, FunctionType
 from typing import (
     Annotated,
@@ -67,27 +68,38 @@ def evaluated_annotations(
         namespace: Mapping[str, object] = owner.__globals__
     else:
         namespace = module.namespace if module else loaded.external_namespace(owner.__module__)
-    names = annotation_scope(owner, namespace)
-    return {name: evaluate_annotation(raw, names) for name, raw in raw_annotations(owner).items()}
+    annotations = raw_annotations(owner).items()
+    if isinstance(owner, type):
+        return {
+            name: evaluate_annotation(raw, annotation_scope(owner, name, namespace))
+            for name, raw in annotations
+        }
+    names = annotation_scope(owner, owner.__name__, namespace)
+    return {name: evaluate_annotation(raw, names) for name, raw in annotations}
 
 
 def annotation_scope(
-    owner: type | Callable[..., object], namespace: Mapping[str, object]
+    owner: type | Callable[..., object], member: str, namespace: Mapping[str, object]
 ) -> dict[str, object]:
-    """Return the names that the annotations of a class or function in `namespace` can use.
+    """Return the names for the annotations of `member`, given its class or its function.
 
-    A class's constants and nested classes hide globals, as they do when annotations are evaluated
-    eagerly.  Its fields and methods do not, so that `date: date = ...` and `def set` do no harm.
+    The constants and nested classes above it hide globals, as they do when annotations are
+    evaluated eagerly.  Fields and methods do not, so that `PC: PC = ...` and `def set` do no harm.
     """
     names = {**namespace, **_type_parameters(owner, namespace)}
     cls = owner if isinstance(owner, type) else namespace.get(owner.__qualname__.rpartition(".")[0])
-    if isinstance(cls, type):
-        annotations = raw_annotations(cls)
-        for name, value in vars(cls).items():
-            if hasattr(type(value), "__get__") or hasattr(builtins, name):
-                continue
-            is_field = name in annotations and not name.isupper()
-            if name not in names or not is_field or _QUALIFIER.match(str(annotations[name])):
+    if not isinstance(cls, type):
+        return names
+    annotations = raw_annotations(cls)
+    below = {*dropwhile(member.__ne__, vars(cls)), *dropwhile(member.__ne__, annotations)}
+    for name, value in vars(cls).items():
+        if hasattr(type(value), "__get__") or name in vars(builtins):
+            continue
+        if name not in names:
+            names[name] = value
+        elif name not in below:
+            is_constant = name not in annotations or _QUALIFIER.match(str(annotations[name]))
+            if is_constant or (name.isupper() and type(value) is type(names[name])):
                 names[name] = value
     return names
 

@@ -172,6 +172,7 @@ class PossibleGhostRead(GhostRead):
     """A ghost field may decide whether an exception is caught."""
 
     severity = "warning"
+    message_template = "ghost field `self.{name}` may affect behaviour: {use}"
 
     name: str  # again, since a diagnostic gets its fields only when it is first instantiated
     use: str
