@@ -118,8 +118,6 @@ class NameListType(ParamType[tuple[str, ...]]):
         self, value: object, param: click.Parameter | None, ctx: click.Context | None
     ) -> tuple[str, ...]:
         """Split the list, dropping duplicates."""
-        if value == ():  # the default, which click converts too
-            return ()
         names = tuple(name.strip() for name in str(value).split(","))
         if not all(part.isidentifier() for name in names for part in name.split(".")):
             self.fail(f"{value!r} is not a list of names (e.g. N,T,F)", param, ctx)

@@ -65,6 +65,12 @@ def _write_certificates(
                 emit(f"certificate in {path}")
 
 
+def _join_names(
+    _context: click.Context, _option: click.Parameter, lists: tuple[tuple[str, ...], ...]
+) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(name for names in lists for name in names))
+
+
 def _run_recheck(
     context: click.Context, path: Path, spec: str | None, limits: Limits, writer: ReportWriter
 ) -> int:
@@ -94,7 +100,8 @@ def _run_recheck(
 @click.option(
     "--for-all",
     type=NameListType(),
-    default=(),
+    multiple=True,
+    callback=_join_names,
     metavar="NAMES",
     help="Prove the claims for every size of these sorts and every value of these constants.",
 )
