@@ -450,10 +450,12 @@ def _reassigned_parameters(
         value, namespace = values.get(module, {}).get(name), namespaces.get(module, {})
         if value is None or name not in namespace or declared.kind == "each" or _has_record(value):
             continue  # A record may be compared by identity.
-        live = namespace[name]
-        if (len(live) if isinstance(live, SortMeta) else live) != _evaluate_literal(
-            value, namespace
-        ):
+        live, wanted = namespace[name], _evaluate_literal(value, namespace)
+        if isinstance(live, SortMeta):
+            live = len(live)
+        elif isinstance(wanted, tuple) and isinstance(live, list | set | frozenset):
+            wanted = [*wanted] if isinstance(live, list) else {*wanted}  # it was only converted
+        if live != wanted:
             reassigned[qualified] = declared
     return reassigned
 

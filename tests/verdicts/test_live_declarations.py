@@ -512,3 +512,40 @@ class S(Counter):
     output = check(text)
     assert "warning[MC232]: `k` outside its guard" in output
     assert "exit 0" in output
+
+
+def test_a_constant_that_is_only_converted_and_a_counter_without_bounds_are_accepted(tmp_path):
+    path = tmp_path / "ledger.py"
+    path.write_text("""
+from collections import Counter
+from typing import Final
+from modelcheck import Spec, action, invariant
+KEYS: Final = (0, 1)
+KEYS = frozenset(KEYS)
+class Book:
+    def __init__(self): self.balance: Counter[int] = Counter()
+class Ledger(Spec):
+    ratio: float = 0.5
+    book: Book = Book()
+    @action
+    def borrow(self): self.book.balance[max(KEYS)] = -1
+    @invariant
+    def only_five(self): return set(self.book.balance) <= {5}
+""")
+    assert run(["check", str(path), "-p", "KEYS=4,5"]) == 0
+
+
+def test_a_repeated_for_all_generalises_every_name(tmp_path):
+    path = tmp_path / "pair.py"
+    path.write_text("""
+from modelcheck import Spec, action, invariant
+M = 1
+N = 1
+class Pair(Spec):
+    n: int = 0
+    @action
+    def copy(self): self.n = N
+    @invariant
+    def small(self): return M < 2
+""")
+    assert run(["prove", str(path), "--for-all", "M", "--for-all", "N"]) == 12

@@ -225,7 +225,7 @@ class HintAnalyser:
             if body and (constructor := body.definitions.get("__init__")):
                 for store in body.stores(constructor):
                     own = self.analyse(store.annotation or Any, namespace, variables, store.span)
-                    if any(part.has_bounds or part.warnings for part in own.walk()):
+                    if any(part.limits or part.literals or part.warnings for part in own.walk()):
                         parts.setdefault(store.name, own)
         return hint
 
