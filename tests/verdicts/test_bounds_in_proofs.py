@@ -229,3 +229,23 @@ def test_a_table_must_not_miss_once_its_bound_is_dropped(prove, options, test, i
 """
     write("x: Few = 0; sign: str = ''", "self.x += 1", "self.sign != '950'", rest)
     assert (prove(*options)[0] == "holds") == is_proved
+
+
+def test_a_failed_proof_for_every_size_claims_no_proof_at_one_size(tmp_path, capsys):
+    path = tmp_path / "election.py"
+    path.write_text("""
+from typing import Annotated
+from annotated_types import MaxLen
+from modelcheck import Spec, Symmetric, action, invariant
+class Node(Symmetric, size=1): ...
+class Election(Spec):
+    masters: Annotated[set[Node], MaxLen(1)] = set()
+    @action
+    def elect(self, node: Node): self.masters.add(node)
+    @invariant
+    def one_master(self): return all(a == b for a in self.masters for b in self.masters)
+""")
+    assert run(["prove", str(path), "--for-all", "Node", "--property", "one_master"]) != 0
+    report = " ".join(capsys.readouterr().out.split())
+    assert "proved with" not in report
+    assert "if no bound is exceeded" in report

@@ -395,7 +395,8 @@ class ParameterizedProver:
             case Unknown():
                 return proof
             case Proved():
-                return Unknown(Reason.UNKNOWN, f"proved with {model}, but not for every size")
+                partial = f"inductive with {model} if no bound is exceeded"
+                return Unknown(Reason.UNKNOWN, f"{partial}, but not for every size")
 
     def _search(self, spec: PreparedSpec, name: str) -> Trace | None:
         """Return a counterexample to the claim `name` at the sizes of `spec`, if one is found."""
