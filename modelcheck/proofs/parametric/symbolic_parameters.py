@@ -251,6 +251,15 @@ def _check_parameter_names(
             yield parametric.NonIntegerSymbolicParameter(
                 name, "an enum has fixed members", advice, "number of elements", span=span
             )
+        elif (
+            name not in parameters
+            and (first := declared.parameters.get(name))
+            and not first.is_implicit
+        ):
+            later, advice = f"{name} = {loaded.namespace.get(name)!r}", f"assign `{name}` only once"
+            yield parametric.UnsupportedDependency(
+                "the spec", f"`{name}`", later, advice, span=first.span
+            )
         elif name in computed:
             constant = computed[name]
             size = ast.unparse(constant.expression)
