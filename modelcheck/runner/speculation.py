@@ -47,7 +47,7 @@ from modelcheck.source.diagnostic import SpecError
 
 _T = TypeVar("_T")
 
-_FIRST_INTEGERS: Final = frozenset(range(8))
+FIRST_INTEGERS: Final = frozenset(range(8))
 _MAX_SEARCHED_STATES: Final = 200_000
 _MAX_INTERPRETED_STEPS: Final = 50_000
 _GROWTH: Final = 3
@@ -60,7 +60,7 @@ class Speculation:
     def __init__(self, *, is_enabled: bool) -> None:
         """Unless it `is_enabled`, nothing is presumed, and the first attempt is the only one."""
         self._is_enabled = is_enabled
-        self._integers = _FIRST_INTEGERS
+        self._integers = FIRST_INTEGERS
         self._presumes_copies = True
 
     @contextmanager
@@ -89,7 +89,7 @@ def with_presumptions(file: LoadedFile, work: Callable[[LoadedFile], _T]) -> _T:
     Unlike a search, `work` may visit unreachable states.  It must not let `Misspeculation` escape
     from those, so the interpreter raises it only within `refusing_omitted_handlers`.
     """
-    integers = _FIRST_INTEGERS if file.presumed_integers is None else file.presumed_integers
+    integers = FIRST_INTEGERS if file.presumed_integers is None else file.presumed_integers
     while True:
         try:
             return work(replace(file, omits_handlers=True, presumed_integers=integers))
