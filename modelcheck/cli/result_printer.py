@@ -68,8 +68,8 @@ class Reporter:
     _last: _LastOutput = _LastOutput.NOTHING
     _printed_notes: set[str] = field(default_factory=set[str])
     _printed_warnings: set[Diagnostic] = field(default_factory=set[Diagnostic])
-    _explained: set[Diagnostic] = field(default_factory=set["Diagnostic"])
-    """The reasons for using the Python engine that have been shown; variants share them."""
+    _explained: dict[Diagnostic, str] = field(default_factory=dict[Diagnostic, str])
+    """The reasons for using the Python engine that have been shown, each with its spec."""
 
     def __post_init__(self) -> None:
         self.writer.render_options = replace(self.writer.render_options, is_titled=self.titled)
@@ -173,7 +173,7 @@ class Reporter:
     def _print_blockers(self, name: str, note: PythonTierNote) -> None:
         """Print why the spec `name` is not compiled, except for the reasons already shown."""
         if reasons := tuple(reason for reason in note.reasons if reason not in self._explained):
-            self._explained.update(reasons)
+            self._explained.update(dict.fromkeys(reasons, name))
             self._progress.clear()
             blockers = replace(note, reasons=reasons).blockers
             print_note(self._wrap_note(f"{name} is {note.summary}", *blockers))
@@ -192,7 +192,10 @@ class Reporter:
     def _print_outcome(self, outcome: Outcome) -> None:
         is_abbreviated = outcome.exit_code == 0 and (self.brief or outcome.declared is not None)
         if (note := python_tier_note(outcome)) is not None:
-            self._print_blockers(outcome.module.name, note)  # in case no search has started
+            name = outcome.module.name
+            self._print_blockers(name, note)  # in case no search has started
+            if outcome.declared is None and name not in self._explained.values():
+                self.print_note_once(f"{name} needs the Python engine for the same reasons")
             if note.skipped and (is_abbreviated or self.writer.stdout_format != "text"):
                 self.print_note_once(self._wrap_note(f"not run: {note.skipped}"))
         if is_abbreviated or self.writer.stdout_format != "text":

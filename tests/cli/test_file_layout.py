@@ -460,3 +460,11 @@ def test_a_class_constant_may_be_the_argument_of_a_component(engine: str, capsys
     write(text)
     report = reports(capsys, "-p", "N=3", "--engine", engine)["Spender"]
     assert (report["exit_code"], report["distinct"]) == (0, 4 * 2)
+
+
+def test_each_spec_of_a_file_says_that_it_is_not_compiled(capsys):
+    write(replace_once(BUG, "n: int = 0", "n: int = 0\n    ratio: float = 0.5") + FIX)
+    run(["check", "s.py"])
+    notes = capsys.readouterr().err
+    assert "Bug is not compiled" in notes
+    assert "Fix needs the Python engine for the same reasons" in notes
