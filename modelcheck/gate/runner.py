@@ -252,6 +252,14 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     actual = comparison.ActualResult(
         job.spec, unreduced.module, unreduced.result, orbits, job.command, is_partial
     )
+    has_same_claims = job.claims is not None and not job.diagnostics
+    if has_same_claims and (unrecorded := comparison.unrecorded_vacuity(expected, actual)):
+        key = "vacuous" if expected.untested is None else "untested"  # the latter lists both kinds
+        expected = replace(expected, **{key: (*getattr(expected, key), *unrecorded)})
+        notes.append(
+            f"in `{job.spec}`, nothing exercises {quote_names(unrecorded)}, which only a compiled "
+            "spec reveals; `mc gate --write` records that"
+        )
     mismatches = comparison.find_mismatches(expected, actual)
     violated = comparison.unexpected_violations(expected, unreduced.result) if mismatches else []
     diagnostics = (*mismatches, *job.diagnostics) if violated else (*job.diagnostics, *mismatches)

@@ -55,12 +55,6 @@ from modelcheck.semantics.results.verdict import Advice, PropertyResult, Reason,
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.source.diagnostic import InternalError
 
-_NOT_ON_THE_TIER: Final = (
-    *(vacuity.UnreachedClause, vacuity.UnusedParameter),
-    *(vacuity.NoFairBehaviour, vacuity.UnsatisfiedPremise, vacuity.ForcedFault),
-)
-"""The tier does not look for these, so released manifests do not list them."""
-
 _ADVICE: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
 
 
@@ -149,8 +143,12 @@ class _Tier:
         if any(slowdown.effects != (Effect.INITIAL_STATES,) for slowdown in result.slowdowns):
             raise _HandOver
         has_finals = bool(self._accelerator.claims_of_kind(ClaimKind.FINAL))
-        unknown = _NOT_ON_THE_TIER if has_finals else (*_NOT_ON_THE_TIER, vacuity.MaskedDeadlock)
-        untested = tuple(entry for entry in result.untested if not isinstance(entry.cause, unknown))
+        # Released manifests list only what the tier looks for.
+        untested = tuple(
+            entry
+            for entry in result.untested
+            if not entry.needs_compiled_spec(has_finals=has_finals)
+        )
         covers = [*result.covers]
         for index, cover in enumerate(covers):
             if cover.witness is not None:

@@ -161,6 +161,13 @@ class VacuousPass:
         """Whether reports list it under `vacuous`; such a result never fails pytest."""
         return isinstance(self.cause, LivenessVacuityCause)
 
+    def needs_compiled_spec(self, *, has_finals: bool) -> bool:
+        """Return whether the Python tier does not look for this cause."""
+        if isinstance(self.cause, MaskedDeadlock):
+            return not has_finals
+        liveness = NoFairBehaviour | UnsatisfiedPremise | ForcedFault
+        return isinstance(self.cause, UnreachedClause | UnusedParameter | liveness)
+
     @property
     def ends_at_cut(self) -> bool:
         """Whether its trace, if it has one, ends with a step that leaves the constraints."""
