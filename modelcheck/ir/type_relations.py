@@ -147,6 +147,32 @@ def erase_bounds(type_: Type) -> Type:
             return type_
 
 
+def with_options(declared: Type, actual: Type) -> Type:
+    """Return `declared`, with each plain list or dict of the class that it has in `actual`.
+
+    An annotation has no `maxlen` or default factory, and may say `dict` of an `OrderedDict`.
+    """
+    match [declared, actual]:
+        case UnionType(options), _:
+            return UnionType(tuple(with_options(member, actual) for member in options))
+        case _, UnionType(options):
+            return reduce(with_options, options, declared)
+        case MapType(frozen=False) as table, MapType() as given:
+            if table.default is None and not table.is_ordered:
+                table = replace(table, default=given.default, is_ordered=given.is_ordered)
+            return replace(table, value=with_options(table.value, given.value))
+        case ListType(kind=ListKind.LIST | ListKind.DEQUE) as items, ListType() as given:
+            if given.kind is ListKind.DEQUE and items.maxlen is None:
+                items = replace(items, kind=given.kind, maxlen=given.maxlen)
+            return replace(items, element=with_options(items.element, given.element))
+        case RecordType() as record, RecordType(name, others) if record.name == name:
+            pairs = zip(record.fields, others, strict=True)
+            fields = tuple((key, with_options(part, other)) for (key, part), (_, other) in pairs)
+            return replace(record, fields=fields)
+        case _:
+            return declared
+
+
 def widen(before: Type, after: Type) -> Type:
     """Return `after` without the bounds that differ from those of `before`."""
     if before == after:

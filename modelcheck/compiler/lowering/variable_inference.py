@@ -18,6 +18,7 @@ from typing import Final, NamedTuple, TypeAlias, TypeVar, cast
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.method_rewrites import access_root
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.compiler.lowering.core.scope import COMPREHENSIONS, Scope
@@ -29,7 +30,13 @@ from modelcheck.compiler.lowering.expressions.tuple_unions import pairs_as_dict
 from modelcheck.compiler.lowering.resolution.component_types import observe_argument
 from modelcheck.ir import types as ty
 from modelcheck.ir.collection_methods import INSERTING_METHODS, INSERTIONS, Effect, methods_with
-from modelcheck.ir.type_relations import element_type, is_partial_type, union_members
+from modelcheck.ir.type_relations import (
+    element_type,
+    erase_bounds,
+    is_assignable,
+    is_partial_type,
+    union_members,
+)
 from modelcheck.ir.types import Type
 from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.syntax.traversal import child_nodes, walk
@@ -70,12 +77,14 @@ def rebinding_error(
 
 def observe_stores(statement: ast.stmt, scope: Scope) -> None:
     """Extend the inferred types by what a statement stores, leaving out its nested blocks."""
-    record_fields = scope.context.inference.record_fields
-    if not (
-        scope.facts.types or scope.instance.inferred_fields or record_fields or origin_of(statement)
-    ):
+    is_inferring = scope.facts.types or scope.instance.inferred_fields or scope.origins
+    if not (is_inferring or scope.context.inference.record_fields or origin_of(statement)):
         return
     match statement:
+        case ast.For(target=ast.Name(name) | ast.Tuple([_, ast.Name(name)]), iter=items):
+            scope.origins[name] = ast.Starred(items), scope
+        case ast.Return(ast.Name() as value) if scope.return_type and not scope.infers_result:
+            observe_use(value, scope.return_type, scope)
         case ast.Assign(targets=targets, value=value):
             for target in targets:
                 _observe_assignment(target, value, scope)
@@ -88,6 +97,15 @@ def observe_stores(statement: ast.stmt, scope: Scope) -> None:
     for call in _calls_in(statement):
         if isinstance(call.func, ast.Attribute) and call.args:
             _observe_method(call, call.func, scope)
+
+
+def observe_use(value: ast.expr, declared: Type, scope: Scope) -> None:
+    """Complete the type of a local collection that is used where a type is `declared`."""
+    known = scope.facts.types.get(value.id) if isinstance(value, ast.Name) else None
+    if known and known != ty.NEVER and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        for member in union_members(erase_bounds(declared)):
+            if is_assignable(known, member):
+                _observe(value, lambda _, wider=member: wider, scope)
 
 
 def observe_skipped_blocks(statement: ast.stmt, scope: Scope) -> None:
@@ -121,8 +139,8 @@ def _observe_assignment(target: ast.expr, value: ast.expr, scope: Scope) -> None
             target
         ):
             _observe(target, lambda type_: _extended(type_, right, scope), scope)
-        case ast.Name(), _:
-            pass  # see `rebinding_error`
+        case ast.Name(name), _:
+            scope.origins[name] = value, scope  # for the local's own type, see `rebinding_error`
         case _:
             _observe(target, lambda type_: _merged(type_, value, scope), scope)
 
@@ -147,6 +165,8 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
     """Apply `refine` to the part of an inferred variable's type that `place` selects."""
     if isinstance(place, ast.Name) and (source := _aliased_place(place.id, scope)) is not None:
         _observe(source, refine, scope)
+    if isinstance(place, ast.Name) and place.id in scope.origins:
+        _observe_origin(place.id, refine, scope)
     match place:
         case ast.Name(id=name) if name in scope.facts.types:
             _extend_local(name, _each_member(scope.facts.types[name], refine), place, scope)
@@ -184,6 +204,31 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
             pass
 
 
+def _observe_origin(name: str, refine: _Refinement, scope: Scope) -> None:
+    """Apply `refine` to the place of which a local or parameter is an alias."""
+    if not scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        return
+
+    def refine_items(type_: Type) -> Type:
+        match type_:
+            case ty.MapType():
+                return replace(type_, value=_each_member(type_.value, refine))
+            case ty.ListType():
+                return replace(type_, element=_each_member(type_.element, refine))
+            case _:
+                return type_
+
+    origin, owner = scope.origins.pop(name)  # or else `row = row[0]` would never end
+    match origin:
+        case ast.Call(ast.Attribute(container, "get")) | ast.Starred(
+            ast.Call(ast.Attribute(container, "values" | "items")) | container
+        ):  # a star stands for the items of a loop
+            _observe(container, refine_items, owner)
+        case _:
+            _observe(origin, refine, owner)
+    scope.origins[name] = origin, owner
+
+
 def _observe_record_field(
     place: ast.Attribute | ast.Subscript, field: str, refine: _Refinement, scope: Scope
 ) -> None:
@@ -195,7 +240,9 @@ def _observe_record_field(
             cls = (
                 scope.context.classes.get(owner.name) if isinstance(owner, ty.RecordType) else None
             )
-            if cls and not issubclass(cls, tuple) and (cls, field) in inference.record_fields:
+            if cls is None:  # only an earlier round may have met the class
+                inference.needs_extensions(Extensions.OBJECTS)
+            elif not issubclass(cls, tuple) and (cls, field) in inference.record_fields:
                 known = inference.record_fields[cls, field]
                 refined = _refine_place(place, known, refine)
                 inference.observe_record_field(cls, field, refined, scope.span(place))

@@ -17,6 +17,7 @@ from dataclasses import replace
 from typing import TypeAlias, TypeGuard, TypeVar, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
+from modelcheck.compiler.lowering.core.access_paths import selected_field, selector, steps
 from modelcheck.compiler.lowering.core.builders import default_value
 from modelcheck.compiler.lowering.expressions.lvalues import read_place
 from modelcheck.compiler.rewrites.function_map import map_functions
@@ -27,7 +28,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children, is_expr, rename, replace_children, rewrite, walk
-from modelcheck.ir.type_relations import erase_bounds, union_members
+from modelcheck.ir.type_relations import erase_bounds, nested_types
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors.checks import DefaultInsertion
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
@@ -200,12 +201,14 @@ class _Rewriter:
         span, type_, place = expr.span, erase_bounds(expr.operand.type), _as_place(expr.operand)
         root = place and st.root_place(place)
         is_own_local = isinstance(root, st.LocalPlace) and root.name not in site.borrowed
-        if not site.is_step and not is_own_local:
+        # An object may belong to the state under any name; the alias analysis finds its owner.
+        is_attribute = place is not None and any(map(selected_field, steps(place)))
+        if not site.is_step and (is_attribute or not is_own_local):
             self.dropped.setdefault(type_, span)
             return []
         if (
             place is None
-            or not (is_own_local or isinstance(root, st.FieldPlace))
+            or not (is_own_local or is_attribute or isinstance(root, st.FieldPlace))
             or may_choose(expr)
         ):
             raise SpecError(
@@ -337,6 +340,8 @@ def _as_place(expr: Expr) -> st.Place | None:
             return st.LocalPlace(name, type_, span=expr.span)
         case ex.Lookup(table, key) | ex.Index(table, key) if base := _as_place(table):
             return st.KeyPlace(base, key, expr.type, span=expr.span)
+        case ex.Attribute(ex.Narrow(owner) | owner, name) if base := _as_place(owner):
+            return st.KeyPlace(base, selector(name), expr.type, span=expr.span)
         case _:
             return None
 
@@ -364,18 +369,8 @@ def _check_unobserved(insertions: _Insertions, nodes: Iterable[Node], problem: s
         if not is_expr(node) or isinstance(node, ex.Lookup | ex.Narrow):
             continue
         for operand in filter(is_expr, children(node)):
-            types = _nested_types(operand.type) if is_deep else [operand.type]
+            types = nested_types(operand.type) if is_deep else [operand.type]
             if span := next(
                 filter(None, (insertions.get(erase_bounds(type_)) for type_ in types)), None
             ):
                 raise SpecError(DefaultInsertion(problem, span=span))
-
-
-def _nested_types(type_: Type) -> Iterator[Type]:
-    for member in union_members(type_):
-        yield member
-        match member:
-            case ty.MapType(value=inner) | ty.ListType(element=inner):
-                yield from _nested_types(inner)
-            case _:
-                pass

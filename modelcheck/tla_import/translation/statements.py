@@ -139,6 +139,8 @@ class Statements:
             return [*body, _conditional(translator.condition(node, scope), yes, no)]
         if step.kind in {"bind", "pick"}:
             value = self._choice(node, scope, body)
+            if step.binder and ast.unparse(value) == "oneof(frozenset())":  # it has no type
+                return [*body, py.stmt("require(False)")]
         elif not local and (updates := self._updates(step, scope)):
             return body + updates
         else:

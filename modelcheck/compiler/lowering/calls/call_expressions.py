@@ -35,7 +35,7 @@ from modelcheck.compiler.lowering.resolution import name_resolution, source_look
 from modelcheck.compiler.lowering.resolution.record_classes import is_plain_class
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import assignable_join, element_type, item_types
+from modelcheck.ir.type_relations import assignable_join, dict_shapes, element_type, item_types
 from modelcheck.ir.types import INT, ListKind, ListType, SetType, Type
 from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK
@@ -103,9 +103,9 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
     if folded := lower_checked_read(node, scope) or _lower_variadic_call(node, scope):
         return folded
     node = _expand_starred_arguments(node, scope)
-    for keyword in node.keywords:
-        if keyword.arg is None:
-            raise LoweringError(expressions.StarredArgument(span=scope.span(keyword)))
+    if any(keyword.arg is None for keyword in node.keywords):
+        keywords = [item for keyword in node.keywords for item in _expand_keyword(keyword, scope)]
+        node = ast.copy_location(ast.Call(node.func, node.args, keywords), node)
     if isinstance(node.func, ast.Attribute) and (
         instance := scope.resolve_instance(node.func.value)
     ):
@@ -251,6 +251,20 @@ def _expand_starred_arguments(node: ast.Call, scope: Scope) -> ast.Call:
             for n in range(len(types))
         )
     return ast.copy_location(ast.Call(node.func, arguments, node.keywords), node)
+
+
+def _expand_keyword(keyword: ast.keyword, scope: Scope) -> list[ast.keyword]:
+    """Replace `**name` by its items.  Raises: `LoweringError` (MC142) unless its keys are fixed."""
+    if keyword.arg is not None:
+        return [keyword]
+    table = keyword.value
+    shapes = dict_shapes(dispatch.lower_expr(table, scope).type) if type(table) is ast.Name else ()
+    if len(shapes) != 1:
+        raise LoweringError(expressions.StarredArgument(span=scope.span(keyword)))
+    return [
+        located(ast.keyword(key, ast.Subscript(table, ast.Constant(key), ast.Load())), keyword)
+        for key, _ in shapes[0].fields
+    ]
 
 
 def _lower_variadic_call(node: ast.Call, scope: Scope) -> Expr | None:

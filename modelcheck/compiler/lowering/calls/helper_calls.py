@@ -40,10 +40,19 @@ from modelcheck.compiler.lowering.resolution.source_lookup import (
     with_plain_parameters,
 )
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation, erased_type
+from modelcheck.compiler.lowering.variable_inference import observe_use
 from modelcheck.ir.expr import Call, Expr, Generator, ListComprehension, ListLiteral, Literal, Local
 from modelcheck.ir.stmt import CallStmt, Function, Stmt
 from modelcheck.ir.traversal import walk as walk_ir
-from modelcheck.ir.type_relations import erase_bounds, make_optional, union_members
+from modelcheck.ir.type_relations import (
+    erase_bounds,
+    is_assignable,
+    is_partial_type,
+    make_optional,
+    try_element_type,
+    union_members,
+    with_options,
+)
 from modelcheck.ir.types import NONE, ListType, RecordType, StrType, Type
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.formulas import Formula
@@ -265,6 +274,11 @@ def bind_call(
     callee_scope = scope.callee_scope(
         helper.instance, unit, definition, helper.owner, old=helper.reads_pre_state, call=calls[-1]
     )
+    written = dict(zip(names, node.args, strict=False)) | {x.arg: x.value for x in node.keywords}
+    for name, type_ in parameters:
+        is_inferred = name in written and is_open(hints[name]) and try_element_type(type_)
+        if is_inferred and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+            callee_scope.origins[name] = written[name], scope
     return CallFrame(
         definition, parameters, tuple(arguments), callee_scope, type_arguments, hints["return"]
     )
@@ -364,6 +378,9 @@ def _lower_arguments(
             # Lower it again, now that an empty literal can take its type from the parameter.
             if parameter in argument_nodes and not getattr(annotation, "__parameters__", ()):
                 argument = dispatch.lower_expr(argument_nodes[parameter], scope, declared)
+                observe_use(argument_nodes[parameter], declared, scope)
+            if not is_assignable(argument.type, declared):
+                declared = with_options(declared, argument.type)
             if dispatch.may_be_none(argument, declared, scope):  # nothing checks an annotation
                 declared = make_optional(declared)
             types.append(_signature_type(declared))
@@ -412,7 +429,10 @@ def _specialise_helper(helper: Helper, frame: CallFrame, span: Span) -> Function
     key = SpecialisationKey(
         helper.function, helper.instance, parameters, helper.reads_pre_state, scope.allows_old
     )
-    return recursion.specialise(recursion.Callee(key, definition, result, scope, span))
+    # Each caller that passes an empty collection learns its type from the body.
+    is_cached = not any(name in scope.origins and is_partial_type(x) for name, x in parameters)
+    callee = recursion.Callee(key, definition, result, scope, span)
+    return recursion.specialise(callee, is_cached=is_cached)
 
 
 def _type_variables(annotation: object) -> set[object]:

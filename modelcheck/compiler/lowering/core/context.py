@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from itertools import dropwhile
 from typing import Any, NamedTuple, TypeAlias
 
-from modelcheck.compiler.lowering.core.inference import Inference
+from modelcheck.compiler.lowering.core.inference import Extensions, Inference
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Function, Stmt
 from modelcheck.ir.types import Type, TypeDeclaration
@@ -157,6 +157,17 @@ class Visitors(NamedTuple):
     block: Callable[[list[ast.stmt], Any], Block]
 
 
+class _Classes(dict[str, type]):
+    """The classes of this round by name.  A subscript also finds those of earlier rounds."""
+
+    def __init__(self, inference: Inference) -> None:
+        super().__init__(inference.classes if inference.extensions >= Extensions.OBJECTS else {})
+        self._earlier = inference.classes
+
+    def __missing__(self, name: str) -> type:
+        return self._earlier[name]
+
+
 @dataclass
 class LoweringContext:
     """State shared by all function bodies while one spec class is lowered."""
@@ -170,7 +181,7 @@ class LoweringContext:
     """Types that replace the annotations of these fields, by qualified name."""
     inference: Inference = field(default_factory=Inference)
     named_types: dict[str, TypeDeclaration] = field(default_factory=dict[str, TypeDeclaration])
-    classes: dict[str, type] = field(default_factory=dict[str, type])
+    classes: dict[str, type] = field(init=False)
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
     functions: dict[SpecialisationKey, Function] = field(
         default_factory=dict["SpecialisationKey", Function]
@@ -188,6 +199,9 @@ class LoweringContext:
     monotonic_calls: dict[str, Span] = field(default_factory=dict[str, Span])
     """The first call such as `Round(0)` of each monotonic sort, by its name."""
     omitted_handlers: dict[Site, Span] = field(default_factory=dict[Site, Span])
+
+    def __post_init__(self) -> None:
+        self.classes = _Classes(self.inference)
 
     def instance_of(self, method: Method) -> Instance:
         """Return the spec or component that a method belongs to."""

@@ -20,7 +20,8 @@ from typing import Any, Final, TypeAlias, is_typeddict
 
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.ir import types as ty
-from modelcheck.ir.type_relations import assignable_join, erase_bounds
+from modelcheck.ir.expr import Expr
+from modelcheck.ir.type_relations import assignable_join, erase_bounds, is_assignable, with_options
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import dict_record_name, frame_label, is_tuple
 from modelcheck.loader.errors.expressions import StringValue
@@ -129,7 +130,20 @@ def _used_keys(tree: ast.Module) -> tuple[frozenset[str], frozenset[str]]:
     nodes = [x for x in walk(tree) if isinstance(x, (ast.Subscript, ast.Call, ast.MatchMapping))]
     uses = [key for node in nodes for key in _literal_keys(node)]
     stored = frozenset(key for key, is_store in uses if is_store)
-    return frozenset(key for key, _ in uses), stored.union(*map(updated_entries, nodes))
+    selected = frozenset(key for key, _ in uses).union(_unpacked_keys(tree, nodes))
+    return selected, stored.union(*map(updated_entries, nodes))
+
+
+def _unpacked_keys(tree: ast.Module, nodes: Iterable[ast.AST]) -> Iterator[str]:
+    """Yield the keys of each `name = {...}` that a call among `nodes` takes as `**name`."""
+    keywords = (x for node in nodes if isinstance(node, ast.Call) for x in node.keywords)
+    names = {x.value.id for x in keywords if x.arg is None and isinstance(x.value, ast.Name)}
+    for node in walk(tree) if names else ():
+        match node:
+            case ast.Assign([ast.Name(name)], ast.Dict(keys)) if name in names:
+                yield from (str(key.value) for key in keys if isinstance(key, ast.Constant))
+            case _:
+                pass
 
 
 def updated_entries(node: ast.AST) -> dict[str, ast.expr]:
@@ -188,6 +202,10 @@ class Extensions(IntEnum):
     """Keep the length of `(*pair, x)`, unify tuples, and split on the computed key of a record."""
     NESTING = 3
     """Merge, compare and test for immutable collections of any type, and read `Final[T]`."""
+    OBJECTS = 4
+    """Infer types through aliases and calls."""
+    STRINGS = 9
+    """Presume the operands of built strings.  It is last, since a text needs no presumption."""
 
 
 @dataclass
@@ -198,12 +216,20 @@ class Inference:
     """The strings that a `str` can hold."""
     pool_reader: Span | None = None
     """An operation whose table has an entry for each string of the pool."""
+    written_strings: tuple[str, ...] | None = None
+    """The first pool, which has no string that is built from an arbitrary `str`."""
     growing_fields: set[str] = field(default_factory=set[str])
     """The `str` fields that are concatenated, and so are stored as lists of characters."""
     record_fields: dict[tuple[type, str], Type] = field(
         default_factory=dict[tuple[type, str], Type]
     )
     """The join of the values passed for each field of a `collections.namedtuple`."""
+    attribute_options: dict[tuple[type, str], Type] = field(
+        default_factory=dict[tuple[type, str], Type]
+    )
+    """The annotated types of attributes, with the container options of their values."""
+    classes: dict[str, type] = field(default_factory=dict[str, type])
+    """The classes of earlier rounds, which the inferred types may name."""
     fields: dict[str, Type] = field(default_factory=dict[str, Type])
     """The types of the fields whose annotations are open or missing."""
     functions: dict[object, LocalFacts] = field(default_factory=dict[object, LocalFacts])
@@ -241,13 +267,14 @@ class Inference:
         slots = Counter(name for cls, name in self.record_fields if frame_label(cls.__name__))
         is_long = max(slots.values(), default=0) > _LONG_LIVE_RANGE
         self.forwards_slots = is_long or self.rounds >= _MAX_ROUNDS - 1
-        if self.record_fields:
+        if self.record_fields or self.attribute_options:
             self._refresh_records()
         return unsettled is None
 
     def _refresh_records(self) -> None:
         """Update the records inside every inferred type with the latest field types."""
-        latest = {(cls.__name__, name): type_ for (cls, name), type_ in self.record_fields.items()}
+        known = self.attribute_options | self.record_fields
+        latest = {(cls.__name__, name): type_ for (cls, name), type_ in known.items()}
 
         def refresh(type_: Type, enclosing: tuple[str, ...] = ()) -> Type:
             match type_:
@@ -274,6 +301,8 @@ class Inference:
             types.update({name: refresh(type_) for name, type_ in types.items()})
 
     def observe_pool(self, pool: tuple[str, ...]) -> None:
+        if self.written_strings is None:
+            self.written_strings = pool
         if self.pool_reader is not None and not {*pool} <= {*self.pool}:
             self.pool = tuple(sorted({*self.pool, *pool}))
             self.unsettled = StringValue("this operation", span=self.pool_reader)
@@ -299,9 +328,21 @@ class Inference:
             if is_same_local and self.record_fields.get((frame, name)) == ty.NONE:
                 self.observe_record_field(frame, name, type_, span)
 
+    def observe_options(self, cls: type, name: str, declared: Type, value: Expr) -> None:
+        """Give an attribute the container options of a value that does not fit without them."""
+        if is_assignable(value.type, declared):
+            return
+        types = self.record_fields if (cls, name) in self.record_fields else self.attribute_options
+        known = types.get((cls, name), declared)
+        if (refined := with_options(known, value.type)) != known:
+            types[cls, name] = refined
+            self.unsettled = RecursiveType(cls.__name__, span=value.span)
+
     def observe_record_field(self, cls: type, name: str, type_: Type, span: Span) -> None:
         before = self.record_fields.get((cls, name), ty.NEVER)
         joined = assignable_join(erase_bounds(type_), before)
+        if not (is_assignable(type_, joined) and is_assignable(before, joined)):
+            joined = with_options(with_options(joined, before), type_)  # a join may drop them
         if joined != before:
             self.record_fields[cls, name] = joined
             self.unsettled = RecursiveType(cls.__name__, span=span)

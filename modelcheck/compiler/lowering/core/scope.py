@@ -97,6 +97,10 @@ class Scope:
     exceptions: dict[str, type] = field(default_factory=dict[str, type])
     """The locals that hold a caught exception, which is not built and can only be displayed."""
     facts: LocalFacts = field(default_factory=LocalFacts)
+    origins: dict[str, tuple[ast.expr, Scope]] = field(
+        default_factory=dict[str, tuple[ast.expr, "Scope"]]
+    )
+    """What each local or parameter was last bound to: a store into it extends that type too."""
     infers_result: bool = False
     """Whether `return_type` is the join of the results so far, not a declaration."""
     closures: dict[str, ast.FunctionDef] = field(default_factory=dict[str, ast.FunctionDef])

@@ -12,6 +12,7 @@ from modelcheck.compiler.lowering.core.arguments import check_evaluation_order
 from modelcheck.compiler.lowering.core.builders import with_value
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type
 from modelcheck.compiler.lowering.core.unions import narrow_checked, split_union
@@ -20,6 +21,7 @@ from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
 from modelcheck.compiler.lowering.resolution.record_classes import find_default_factory
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.type_relations import (
+    erase_bounds,
     is_assignable,
     is_overlapping,
     is_partial_type,
@@ -46,6 +48,21 @@ def lower_record_display(node: RecordDisplay, scope: Scope) -> Expr:
         _lower_field_value(cls, name, keyword.value, t, scope) for (name, t), keyword in pairs
     )
     return MakeRecord(tuple(values), type_, span=span)
+
+
+def attribute_type(local: str, scope: Scope) -> Type | None:
+    """Return the type of the attribute that a constructor's local `self.name` becomes."""
+    _, dot, name = local.partition(".")
+    display = (
+        next((x for x in scope.nodes() if isinstance(x, RecordDisplay)), None) if dot else None
+    )
+    if display is None or not scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        return None
+    cls = scope.context.classes[ast.literal_eval(display.func)]
+    type_ = type_analysis.analyse_record_class(cls, scope.context, scope.span(display)).field_type(
+        name
+    )
+    return None if type_ is None or type_ == NEVER else erase_bounds(type_)
 
 
 def fit_field(cls: type, name: str, value: Expr, type_: Type, scope: Scope) -> Expr:
@@ -89,9 +106,10 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
 
 
 def _lower_field_value(cls: type, name: str, node: ast.expr, type_: Type, scope: Scope) -> Expr:
-    if not type_analysis.is_inferred_field(cls, name, scope.context):
-        return dispatch.lower_as(node, scope, type_)
     value = dispatch.lower_expr(node, scope, None if type_ == NEVER else type_)
+    scope.context.inference.observe_options(cls, name, type_, value)
+    if not type_analysis.is_inferred_field(cls, name, scope.context):
+        return dispatch.check_type(dispatch.presume_not_none(value, type_, scope), type_)
     return _fit_inferred_field(cls, name, value, type_, scope)
 
 

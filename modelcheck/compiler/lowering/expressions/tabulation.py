@@ -15,6 +15,7 @@ from typing import Any, Final, cast
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.resolution.constants import to_nested_constant
 from modelcheck.ir import type_relations
@@ -46,8 +47,9 @@ def tabulate(
     """Return `function(*operands)` as a constant or a lookup; `None` if no small table exists.
 
     `result` is the type if the function always raises.  With `may_grow`, the result can be longer
-    than the operands, which then cannot range over the string pool that it joins.  With
-    `integers`, the table has only these for an integer operand, whatever its bounds.
+    than the operands, which then cannot range over the string pool that it joins: a `str` is
+    presumed to be one that the spec has written out.
+    With `integers`, the table has only these for an integer operand, whatever its bounds.
     """
     types = [infer_type(operand, scope) for operand in operands]
     if scope.context.loaded.unproved_bounds:  # the proof then shows that no lookup misses
@@ -57,9 +59,19 @@ def tabulate(
         _fixed_value(operand) or _values_of(type_, scope, integers)
         for operand, type_ in zip(operands, types, strict=True)
     ]
-    if (reads_pool and may_grow) or None in domains:
+    if None in domains:
         return None
     inputs = cast("list[tuple[Value, ...]]", domains)
+    inference, presumes_strings = scope.context.inference, reads_pool and may_grow
+    if presumes_strings:
+        may_presume = scope.context.loaded.presumed_integers
+        if not (may_presume and inference.needs_extensions(Extensions.STRINGS)):
+            return None
+        inference.is_speculative = True
+        built = {*inference.pool}.difference(inference.written_strings or ())
+        for index, type_ in enumerate(types):
+            if ty.STR in type_relations.string_types(type_):
+                inputs[index] = tuple(value for value in inputs[index] if value not in built)
     if prod(map(len, inputs)) > MAX_ENTRIES:
         return None
     keys = [n for n, operand in enumerate(operands) if not _fixed_value(operand)]
@@ -87,7 +99,7 @@ def tabulate(
         parts = tuple(operands[n] for n in keys)
         key = MakeRecord(parts, ty.tuple_type(tuple(part.type for part in parts)), span=span)
     table = lookup_in_table(entries, key, joined if entries else result, span)
-    return replace(table, is_presumed=bool(integers))
+    return replace(table, is_presumed=bool(integers) or presumes_strings)
 
 
 def _close_range(type_: Type) -> Type:

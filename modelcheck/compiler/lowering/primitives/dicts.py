@@ -14,22 +14,38 @@ from modelcheck.compiler.lowering.core.arguments import (
 from modelcheck.compiler.lowering.core.builders import (
     as_list,
     compare,
+    default_value,
     integer,
     item_at,
     make_tuple,
     none,
 )
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import narrow_key
 from modelcheck.compiler.lowering.expressions.collection_literals import expected_map_type
 from modelcheck.compiler.lowering.expressions.tuple_unions import pairs_as_dict
 from modelcheck.compiler.lowering.primitives import collections
 from modelcheck.compiler.lowering.resolution.container_options import OptionReader, factory_result
+from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, erase_bounds, is_assignable
-from modelcheck.ir.types import NEVER, IterableType, MapType, TupleType, Type
+from modelcheck.ir.types import (
+    NEVER,
+    DefaultFactory,
+    IterableType,
+    ListType,
+    MapType,
+    SetType,
+    TupleType,
+    Type,
+)
+from modelcheck.ir.values import Value
+from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.passes.expr_properties import is_total, may_choose
+
+_ITERATING_BUILTINS: Final = (all, any, frozenset, len, list, max, min, set, sorted, sum, tuple)
 
 
 def lower_defaultdict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -55,6 +71,16 @@ def _lower_get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> E
     span = scope.span(node)
     key = dispatch.lower_expr(arguments[0], scope, type_.key)
     default = dispatch.lower_expr(arguments[1], scope, type_.value) if arguments[1:] else none(span)
+    if (
+        isinstance(type_.value, SetType | ListType)
+        and not is_assignable(default.type, type_.value)
+        and isinstance(default, ex.ListLiteral | ex.SetLiteral)
+        and not default.elements
+        and _is_only_iterated(node, scope)
+        and scope.context.inference.needs_extensions(Extensions.OBJECTS)
+    ):
+        empty = frozenset[Value]() if isinstance(type_.value, SetType) else ()
+        default = default_value(DefaultFactory(empty), type_.value, default.span)
     result = assignable_join(type_.value, default.type)
     if (
         is_total(operand)
@@ -65,6 +91,29 @@ def _lower_get(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> E
         return ex.Conditional(compare(key, "!=", none(span)), found, default, result, span=span)
     key = dispatch.check_type(dispatch.presume_not_none(key, type_.key, scope), type_.key)
     return ex.GetOr(operand, key, default, result, span=span)
+
+
+def _is_only_iterated(value: ast.expr, scope: Scope) -> bool:
+    """Return whether the use of `value` treats the empty collections of all classes alike."""
+    for node in scope.nodes():
+        match node:
+            case (
+                ast.For(iter=operand)
+                | ast.comprehension(iter=operand)
+                | ast.Compare(ops=[ast.In() | ast.NotIn()], comparators=[operand])
+                | ast.Starred(operand)
+                | ast.If(operand)
+                | ast.UnaryOp(ast.Not(), operand)
+            ) if operand is value:
+                return True
+            case ast.Call(function, [operand]) if operand is value:
+                return any(lookup_qualified(function, scope) is x for x in _ITERATING_BUILTINS)
+            case ast.Assign([ast.Name(name)], ast.Call() as operand) if operand is value:
+                uses = (x for x in scope.nodes() if is_name(x, name) and x is not node.targets[0])
+                return all(_is_only_iterated(use, scope) for use in uses)
+            case _:
+                pass
+    return False
 
 
 def _lower_keys(operand: Expr, type_: MapType, node: ast.Call, scope: Scope) -> Expr:

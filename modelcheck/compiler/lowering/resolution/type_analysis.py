@@ -57,6 +57,7 @@ from modelcheck.ir.type_relations import (
     is_overlapping,
     may_overlap,
     union_members,
+    with_options,
 )
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map, Ordered, Symmetric
@@ -403,6 +404,11 @@ class _TypeAnalyser:
             methods = sorted(record_classes.SPECIAL_METHODS)
             defined = (name for name in methods if _is_user_defined(getattr(cls, name, None)))
             result = replace(result, special_methods=tuple(defined))
+        if isinstance(result, ty.RecordType) and (
+            known := self.context.inference.attribute_options
+        ):
+            parts = ((x, with_options(t, known.get((cls, x), t))) for x, t in result.fields)
+            result = replace(result, fields=tuple(parts))
         if unproved := self.context.loaded.unproved_bounds:
             result = cast("_Named", without_bounds(result, cls.__name__, unproved.__contains__))
         self._check_no_special_methods(cls, result)
@@ -415,7 +421,7 @@ class _TypeAnalyser:
         doc = cleandoc(cls.__doc__ or "").split("\n")[0]
         if isinstance(result, ty.RecordType) and doc.startswith(f"{cls.__name__}("):
             doc = ""
-        self.context.classes[cls.__name__] = cls
+        self.context.classes[cls.__name__] = self.context.inference.classes[cls.__name__] = cls
         self.context.named_types[cls.__name__] = ty.TypeDeclaration(result, doc)
         return result
 

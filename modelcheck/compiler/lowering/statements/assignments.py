@@ -15,6 +15,7 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import lvalues, tuple_unions
 from modelcheck.compiler.lowering.expressions.comprehensions import unpack_error
 from modelcheck.compiler.lowering.expressions.operators import build_binary_op
+from modelcheck.compiler.lowering.expressions.records import attribute_type
 from modelcheck.compiler.lowering.resolution.container_options import OptionReader
 from modelcheck.compiler.lowering.resolution.name_resolution import undefined_local_error
 from modelcheck.compiler.lowering.resolution.type_analysis import erased_type
@@ -109,7 +110,7 @@ def _target_type(target: ast.expr, scope: Scope) -> Type | None:
         return abstract_place.type
     match target:
         case ast.Name(id=name):
-            return scope.locals.get(name)
+            return attribute_type(name, scope) or scope.locals.get(name)
         case ast.Attribute(value=value, attr=name) if scope.is_self(value):
             if name in scope.instance.poisoned:
                 raise LoweringError(None)
