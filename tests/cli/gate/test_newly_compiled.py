@@ -10,15 +10,15 @@ SPEC = """\
 from modelcheck import Spec, action, invariant
 class Wheel(Spec):
     n: int = 0
-    ratio: float = 0.5
     @action
     def turn(self):
+        memoryview(b"")
         self.n = (self.n + 1) % 3
     @invariant
     def even_if_large(self):
         return self.n < 5 or self.n % 2 == 0
 """
-COMPILED = SPEC.replace("    ratio: float = 0.5\n", "")
+COMPILED = SPEC.replace('memoryview(b"")', "")
 
 
 @pytest.fixture
