@@ -271,6 +271,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
 
 def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnostic]:
     """Return the compiler's limits that the static checks find in a partly lowered module."""
+    context.inference.extensions = max(Extensions)  # a later attempt would use them
     try:
         _, violations = _check(module, context)
     except Exception:  # noqa: BLE001  # The checks may rely on a statement that is missing.
@@ -293,9 +294,10 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         run_checks,
         limits_bindings=not (context.loaded.is_grown or context.loaded.has_dropped_bounds),
         lists_actions=not context.loaded.has_logged_arguments,
+        is_precise=context.inference.extensions >= Extensions.OBJECTS,
     )
     violations = check(with_all_claim_bodies(module))
-    if any(isinstance(violation, ALIAS_DIAGNOSTICS) for violation in violations):
+    if _has_aliases(violations):
         # Imported here to keep start-up fast.
         from modelcheck.compiler.references.propagation import resolve_references
 
@@ -303,6 +305,8 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved
             violations = check(with_all_claim_bodies(module))
+    if _has_aliases(violations):
+        context.inference.needs_extensions(Extensions.OBJECTS)
     others = tuple(error for error in violations if not isinstance(error, ORDER_DIAGNOSTICS))
     has_association_lists = context.has_ordered_dicts and not others
     if has_association_lists:
@@ -320,6 +324,10 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
 
         violations = check_shift_invariance(module, context.monotonic_calls)
     return module, violations
+
+
+def _has_aliases(violations: Iterable[Diagnostic]) -> bool:
+    return any(isinstance(violation, ALIAS_DIAGNOSTICS) for violation in violations)
 
 
 def _refine_order(

@@ -6,6 +6,9 @@
 
 Aliasing is allowed as long as the object is not mutated.  After a mutation, its other aliases must
 be dead or rebound before they are read.  Fields are always live, so they must not alias it.
+
+The *precise* analysis also tells the fields of a record apart, and knows more moves.  The coarse
+one comes first, because its result decides the IR of the specs that it accepts.
 """
 
 from __future__ import annotations
@@ -21,28 +24,33 @@ from modelcheck.compiler.checks.lazy_generators import check_lazy_loop, lazy_rea
 from modelcheck.compiler.checks.loop_commutativity import distinct_loop_variables
 from modelcheck.compiler.checks.points_to import (
     EMPTY_SHAPE,
+    ITEM,
     Level,
+    Path,
     Region,
     Shape,
     ShapeEnv,
     age_allocations,
     allocated_at,
+    container_shape,
     element_shape,
     entry_shape,
-    first_shared_level,
     is_repeated_up_to,
+    is_within,
     join,
     mark_repeats_across_levels,
     mutable_depth,
     points_to_shape,
-    shape_after_insert,
-    shape_after_update,
+    shape_after_store,
+    shared_paths,
+    target_shape,
 )
 from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
     may_overlap,
     selected_field,
+    selector_name,
     source_place,
     steps,
     writes,
@@ -54,6 +62,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.types import BagType
 from modelcheck.loader.errors import checks
 from modelcheck.passes.effects import may_recurse
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
@@ -101,20 +110,25 @@ ALIAS_DIAGNOSTICS = (
 _LAZY_ARGUMENT_HINT: Final = "a generator reads it while it is being changed"
 _SORT_KEY_HINT: Final = "a list is empty while `sort` calls the key"
 
+_PERMUTATIONS: Final = {"heapify", "heappop", "heappush", "heappushpop", "heapreplace", "insort"}
+"""The library functions that rearrange the items of a list, and perhaps their second argument."""
+
 _RESULT = Root("result", "return")
 """Holds the current helper's return values on the paths that have returned."""
 
 
-def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
+def check_aliasing(
+    module: Module, call_graph: CallGraph, *, is_precise: bool = False
+) -> tuple[Diagnostic, ...]:
     """Report mutations of aliased objects (MC180 to MC184).
 
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
-    analysis = _AliasAnalysis(call_graph)
+    analysis = _AliasAnalysis(call_graph, is_precise=is_precise)
     exit_states: list[AliasState] = []
     entry_state = {
         Root("field", f"self.{field.name}"): PointsTo(
-            entry_shape(field.type, f"self.{field.name}"), NO_SPAN
+            entry_shape(field.type, f"self.{field.name}", is_precise=is_precise), NO_SPAN
         )
         for field in module.fields
     }
@@ -126,7 +140,7 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
             exit_states.append(end)
     for claim in module.claims:
         analysis.analyse_function_body(claim.function.body, entry_state)
-    _propagate_mutations(exit_states, analysis.mutations)
+    _propagate_mutations(exit_states, analysis.mutations, is_precise=is_precise)
     reported = {_aliased_names(diagnostic) for diagnostic in analysis.diagnostics}
     for end in exit_states:
         at_exit = _check_field_aliases(end, analysis.mutations)
@@ -136,24 +150,26 @@ def check_aliasing(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, .
     return tuple(dict.fromkeys(analysis.diagnostics))
 
 
-def _propagate_mutations(exit_states: list[AliasState], mutations: _FieldMutations) -> None:
+def _propagate_mutations(
+    exit_states: list[AliasState], mutations: _FieldMutations, *, is_precise: bool
+) -> None:
     """Charge a field's mutations to the fields from which a step can hand it the objects."""
     transfers = [
-        (root.name, level, region)
+        (root.name, path, region)
         for end in exit_states
         for root, points_to in end.items()
         if root.kind == "field"
-        for level, contents in enumerate(points_to.shape)
+        for path, contents in points_to.shape.items()
         for region in contents.objects
-        if region.owner not in {"", root.name}
+        if region.owner and (is_precise or region.owner != root.name)
     ]
     is_changed = True
     while is_changed:
         is_changed = False
-        for name, level, region in transfers:
-            span = mutations.get(name, {}).get(level)
-            if span is not None and region.level not in mutations.setdefault(region.owner, {}):
-                mutations[region.owner][region.level] = span
+        for name, path, region in transfers:
+            span = mutations.get(name, {}).get(path)
+            if span is not None and region.path not in mutations.setdefault(region.owner, {}):
+                mutations[region.owner][region.path] = span
                 is_changed = True
 
 
@@ -177,12 +193,13 @@ def _aliased_names(diagnostic: Diagnostic) -> frozenset[str]:
             return frozenset()
 
 
-_FieldMutations: TypeAlias = dict[str, dict[int, Span]]
+_FieldMutations: TypeAlias = dict[str, dict[Path, Span]]
 """For each field, the levels that some body mutates in place, and where."""
 
 
 class _AliasAnalysis(ForwardAnalysis[AliasState]):
-    def __init__(self, call_graph: CallGraph) -> None:
+    def __init__(self, call_graph: CallGraph, *, is_precise: bool) -> None:
+        self.is_precise = is_precise
         self.call_graph = call_graph
         self.diagnostics: list[Diagnostic] = []
         self.mutations: _FieldMutations = {}
@@ -204,7 +221,14 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
     def visit_assign(self, statement: st.Assign, state: AliasState) -> AliasState:
         if statement.in_place:
             self._check_lazy_argument(statement, state)
-        shape = self._evaluate_shape(statement.value, state)
+        match statement.value:
+            case Call(function, arguments) if (
+                self.is_precise and statement.in_place and function.name in _PERMUTATIONS
+            ):
+                items, *added = (self._evaluate_shape(argument, state) for argument in arguments)
+                shape = container_shape(items, element_shape(items), *added)
+            case value:
+                shape = self._evaluate_shape(value, state)
         if statement.is_move:
             shape, state = self._move(statement, shape, state)
         return self._store(statement, statement.place, shape, state)
@@ -216,30 +240,32 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         source = source_place(statement.value)
         root = source and self._place_root(source)
         regions = _all_regions(shape)
-        if root not in state or any(level.repeated for level in state[root].shape):
-            return shape, state
-        if _read_only_roots(regions):
-            return shape, state
-        # Its origin is forgotten, so the origin must not share it with another field.
-        self._record_mutation(regions, statement.span)
         site = (*self.frame, id(statement))
-        moved = allocated_at(statement.value.type, site)
+        if root not in state:
+            return shape, state
+        if self.is_precise:
+            moved = {path: _moved_level(level, path, site) for path, level in shape.items()}
+        elif _has_repeats(state[root].shape) or _read_only_roots(regions):
+            return shape, state
+        else:
+            # Its origin is forgotten, so the origin must not share it with another field.
+            self._record_mutation(regions, statement.span)
+            moved = allocated_at(statement.value.type, site, is_precise=False)
 
         def with_moved(level: Level) -> Level:
-            pairs = zip(shape, moved, strict=False)
-            added = (new.objects for old, new in pairs if old.objects & level.objects)
+            added = (moved[path].objects for path in shared_paths(shape, level.objects))
             return replace(level, objects=level.objects.union(*added))
 
         return moved, {
             other: points_to
             if other == root
-            else replace(points_to, shape=tuple(map(with_moved, points_to.shape)))
+            else replace(points_to, shape={at: with_moved(x) for at, x in points_to.shape.items()})
             for other, points_to in state.items()
         }
 
     def _record_mutation(self, objects: frozenset[Region], span: Span) -> None:
         for obj in objects:
-            self.mutations.setdefault(obj.owner, {}).setdefault(obj.level, span)
+            self.mutations.setdefault(obj.owner, {}).setdefault(obj.path, span)
 
     def visit_expr(self, expr: Expr, state: AliasState) -> AliasState:
         self._evaluate_shape(expr, state)
@@ -278,7 +304,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             diagnostic = checks.ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
-        element = PointsTo(element_shape(points_to.shape), loop.span, change)
+        element = PointsTo(target_shape(loop, points_to.shape), loop.span, change)
         targets = {self._local_root(name): element for name in loop.targets}
         # What an earlier iteration allocated must not alias what this one allocates there.
         return {
@@ -303,6 +329,9 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             return Root("field", f"self.{root.name}")
         return self._local_root(root.name)
 
+    def _path(self, place: st.Place) -> Path:
+        return tuple((self.is_precise and selector_name(key)) or ITEM for key in key_path(place))
+
     def _store(
         self, statement: st.Assign | st.CallStmt, place: st.Place, shape: Shape, state: AliasState
     ) -> AliasState:
@@ -311,61 +340,65 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         for key in keys:
             self._evaluate_shape(key, state)
         points_to = state.get(root, PointsTo(EMPTY_SHAPE, statement.span))
-        nesting = len(keys)
+        path, before = self._path(place), points_to.shape
         if self.capturing_fields is not None and root.kind == "field":
             is_update = isinstance(statement, st.Assign) and statement.in_place
             stored = _all_regions(element_shape(shape) if is_update else shape)
             held = (_all_regions(x.shape) for other, x in state.items() if other != root)
             if _read_only_roots(stored) or any(stored & regions for regions in held):
                 self.capturing_fields.add(root)
+        if self.is_precise and ITEM not in path:  # a single place, so the update is strong
+            before = {at: level for at, level in before.items() if not is_within(at, path)}
         if isinstance(statement, st.Assign) and statement.in_place and mutable_depth(place.type):
-            state = self._apply_mutation(root, nesting, statement.span, state)
-            shape = element_shape(shape)
-            after = shape_after_update(points_to.shape, nesting + 1, shape)
+            state = self._apply_mutation(root, path, statement.span, state)
+            shape = {**shape, (): points_to.shape.get(path, Level())}
+            after = shape_after_store(before, path, shape, is_added=False)
         elif keys:
             if points_to.stale is not None:
                 self._report_stale(root.name, points_to.stale, st.root_place(place).span)
-            state = self._apply_mutation(root, nesting - 1, statement.span, state, keys[-1])
-            after = shape_after_insert(points_to.shape, nesting, shape)
+            added = shape
+            if self.is_precise and isinstance(statement, st.Assign) and not may_choose(statement):
+                # What the value takes from the place that it overwrites gains no owner.
+                added = self._evaluate_shape(statement.value, state, ignored=place)
+            state = self._apply_mutation(root, path[:-1], statement.span, state, keys[-1])
+            after = shape_after_store(before, path, added, is_added=True)
+            after = shape_after_store(after, path, shape, is_added=False)
         else:
             return {**state, root: PointsTo(mark_repeats_across_levels(shape), statement.span)}
         after = mark_repeats_across_levels(after)
         shared = any(
-            first_shared_level(other.shape, _all_regions(shape) - _all_regions(points_to.shape))
-            is not None
+            shared_paths(other.shape, _all_regions(shape) - _all_regions(points_to.shape))
             for holder, other in state.items()
             if holder != root
         )
-        is_newly_repeated = any(level.repeated for level in after) and not any(
-            level.repeated for level in points_to.shape
-        )
+        is_newly_repeated = _has_repeats(after) and not _has_repeats(points_to.shape)
         bound_at = statement.span if shared or is_newly_repeated else points_to.bound_at
         return {**state, root: PointsTo(after, bound_at, points_to.stale)}
 
     def _apply_mutation(
-        self, root: Root, level: int, span: Span, state: AliasState, key: Expr | None = None
+        self, root: Root, path: Path, span: Span, state: AliasState, key: Expr | None = None
     ) -> AliasState:
-        """Return the state after mutating the object that `root` holds at `level`.
+        """Return the state after mutating the object that `root` holds at `path`.
 
         If `key` is given, only its value changes, which does not invalidate a loop that is
         currently at that key.
         """
         # Other steps may leave this field aliased, so the mutation is recorded in any case.
         if root.kind == "field":
-            self.mutations.setdefault(root.name, {}).setdefault(level, span)
-        if root not in state or level >= len(state[root].shape):
+            self.mutations.setdefault(root.name, {}).setdefault(path, span)
+        if root not in state or path not in state[root].shape:
             return state
         points_to = state[root]
-        if is_repeated_up_to(points_to.shape, level):
+        if is_repeated_up_to(points_to.shape, path):
             self.diagnostics.append(checks.SharedEntries(root.name, span=span))
-        objects = points_to.shape[level].objects
+        objects = points_to.shape[path].objects
         self._record_mutation(objects, span)
         sharing = {
-            other: at
+            other: len(paths[0])
             for other, held in state.items()
             if root not in {other, self.untouched.get(other)}
-            and (at := first_shared_level(held.shape, objects)) is not None
-            and not (at == 0 and self._is_current_loop_key(other, key))
+            and (paths := shared_paths(held.shape, objects))
+            and not (paths[0] == () and self._is_current_loop_key(other, key))
         }
         others = [(owner, points_to.bound_at) for owner in sorted(_read_only_roots(objects))]
         for other in sharing:
@@ -390,7 +423,9 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
     def _report_stale(self, name: str, stale: Mutation, span: Span) -> None:
         self.diagnostics.append(checks.StaleAlias(name, stale.name, stale.span.line, span=span))
 
-    def _evaluate_shape(self, expr: Expr, state: AliasState) -> Shape:
+    def _evaluate_shape(
+        self, expr: Expr, state: AliasState, ignored: st.Place | None = None
+    ) -> Shape:
         """Return the shape of `expr`, and report reads of stale aliases in it."""
 
         def local_shape(read: Local) -> Shape:
@@ -403,14 +438,17 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
         def field_shape(read: FieldRead) -> Shape:
             if read.old:
-                return entry_shape(read.type, f"old(self).{read.name}")
+                return entry_shape(read.type, f"old(self).{read.name}", is_precise=self.is_precise)
             root = Root("field", f"self.{read.name}")
             return state[root].shape if root in state else EMPTY_SHAPE
 
         def call_shape(call: Call, arguments: tuple[Shape, ...]) -> Shape:
             return self._analyse_call(call, arguments, state, in_expression=True)[1]
 
-        return points_to_shape(expr, ShapeEnv(self.frame, field_shape, local_shape, call_shape, {}))
+        env = ShapeEnv(
+            self.frame, field_shape, local_shape, call_shape, {}, self.is_precise, ignored
+        )
+        return points_to_shape(expr, env)
 
     def _analyse_call(
         self,
@@ -483,27 +521,25 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
     def _require_unshared_parts(self, shape: Shape, span: Span) -> None:
         """Treat the operand of a deep copy as mutated: CPython's copy would keep any sharing."""
-        if any(level.repeated for level in mark_repeats_across_levels(shape)):
+        if _has_repeats(mark_repeats_across_levels(shape)):
             self.diagnostics.append(checks.SharedEntries("the original", span=span))
-        for region in _all_regions(shape[1:]):
+        for region in _all_regions(element_shape(shape)):
             owner = region.owner.replace("old(self)", "self")
-            self.mutations.setdefault(owner, {}).setdefault(region.level, span)
+            self.mutations.setdefault(owner, {}).setdefault(region.path, span)
 
     def _check_lazy_argument(self, statement: st.Assign, state: AliasState) -> None:
         """Report a generator or a sort key that reads the collection which its method changes."""
         place = statement.place
-        root, level = self._place_root(place), len(key_path(place))
+        root, path = self._place_root(place), self._path(place)
         shape = state[root].shape if root in state else EMPTY_SHAPE
-        objects = shape[level].objects if level < len(shape) else frozenset[Region]()
+        objects = shape.get(path, Level()).objects
         hints = {
             **dict.fromkeys(lazy_reads(statement, self.call_graph), _LAZY_ARGUMENT_HINT),
             **dict.fromkeys(sort_key_reads(statement, self.call_graph), _SORT_KEY_HINT),
         }
         for read, hint in hints.items():
             other = self._place_root(read)
-            is_alias = (
-                other in state and first_shared_level(state[other].shape, objects) is not None
-            )
+            is_alias = other in state and shared_paths(state[other].shape, objects)
             if may_overlap(read, place) if other == root else is_alias:
                 span = statement.span
                 self.diagnostics.append(
@@ -516,7 +552,7 @@ def _pool(state: AliasState, roots: set[Root]) -> AliasState:
     holders = {root: held for root, held in state.items() if root in roots}
     objects = frozenset(obj for held in holders.values() for obj in _all_regions(held.shape))
     pooled = {
-        root: replace(held, shape=tuple(Level(objects, n > 0) for n in range(len(held.shape))))
+        root: replace(held, shape={path: Level(objects, bool(path)) for path in held.shape})
         for root, held in holders.items()
     }
     return {**state, **pooled}
@@ -533,8 +569,20 @@ def _join_points_to(left: PointsTo, right: PointsTo) -> PointsTo:
     )
 
 
+def _moved_level(level: Level, path: Path, site: tuple[int, ...]) -> Level:
+    """Return new regions for unshared objects.  A mutation is still charged to their origin."""
+    if level.repeated or _read_only_roots(level.objects):
+        return level
+    origins = ((obj.owner, obj.path if obj.owner else path) for obj in level.objects)
+    return Level(frozenset(Region(*origin, site, recent=True) for origin in origins))
+
+
+def _has_repeats(shape: Shape) -> bool:
+    return any(level.repeated for level in shape.values())
+
+
 def _all_regions(shape: Shape) -> frozenset[Region]:
-    return frozenset(obj for level in shape for obj in level.objects)
+    return frozenset(obj for level in shape.values() for obj in level.objects)
 
 
 def _read_only_roots(objects: frozenset[Region]) -> set[str]:
@@ -554,7 +602,7 @@ def _switch_to_pre_state(state: AliasState) -> AliasState:
 
 def _pre_state_shape(name: str, shape: Shape) -> Shape:
     owner = f"old({name.split('.', maxsplit=1)[0]}).{name.split('.')[1]}"
-    return tuple(Level(frozenset({Region(owner, level)})) for level in range(len(shape)))
+    return {path: Level(frozenset({Region(owner, path)})) for path in shape}
 
 
 def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterator[Diagnostic]:
@@ -562,8 +610,8 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
     fields = {root: points_to for root, points_to in end.items() if root.kind == "field"}
     for root, points_to in fields.items():
         span = points_to.bound_at
-        for level, contents in enumerate(points_to.shape):
-            if (mutated := _mutation_at_or_below(mutations, root, level)) is None:
+        for path, contents in points_to.shape.items():
+            if (mutated := _mutation_at_or_below(mutations, root, path)) is None:
                 continue
             if contents.repeated:
                 yield checks.SharedEntries(root.name, span=span)
@@ -571,12 +619,14 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                 yield checks.SharedFields(root.name, owner, mutated.line, span=span)
     for first, second in _sharing_pairs(fields):
         one, other = fields[first], fields[second]
-        for level, contents in enumerate(one.shape):
-            other_level = first_shared_level(other.shape, contents.objects)
-            if other_level is None:
-                continue
-            mutated = _mutation_at_or_below(mutations, first, level)
-            if mutated := mutated or _mutation_at_or_below(mutations, second, other_level):
+        pairs = (
+            (path, other_path)
+            for path, contents in one.shape.items()
+            for other_path in shared_paths(other.shape, contents.objects)
+        )
+        for path, other_path in pairs:
+            mutated = _mutation_at_or_below(mutations, first, path)
+            if mutated := mutated or _mutation_at_or_below(mutations, second, other_path):
                 late, early = (first, second) if one.bound_at > other.bound_at else (second, first)
                 span = fields[late].bound_at
                 yield checks.SharedFields(late.name, early.name, mutated.line, span=span)
@@ -594,7 +644,7 @@ def _sharing_pairs(fields: Mapping[Root, PointsTo]) -> list[tuple[Root, Root]]:
     return [(roots[first], roots[second]) for first, second in sorted(pairs)]
 
 
-def _mutation_at_or_below(mutations: _FieldMutations, root: Root, level: int) -> Span | None:
-    """Return the location of a mutation of a field at `level` or deeper, if there is one."""
+def _mutation_at_or_below(mutations: _FieldMutations, root: Root, path: Path) -> Span | None:
+    """Return the location of a mutation of a field at `path` or deeper, if there is one."""
     changed = sorted(mutations.get(root.name, {}).items())
-    return next((span for depth, span in changed if depth >= level), None)
+    return next((span for inner, span in changed if is_within(inner, path)), None)

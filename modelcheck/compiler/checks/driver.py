@@ -35,12 +35,16 @@ ORDER_DIAGNOSTICS: Final = (
 
 
 def run_checks(
-    module: Typed, *, limits_bindings: bool = True, lists_actions: bool = True
+    module: Typed,
+    *,
+    limits_bindings: bool = True,
+    lists_actions: bool = True,
+    is_precise: bool = False,
 ) -> tuple[Diagnostic, ...]:
     """Return the diagnostics of all static checks, in source order.
 
     The codes are MC180 to MC199 except MC192, MC205, MC206 and, with `limits_bindings`, MC229,
-    from which actions are exempt without `lists_actions`.
+    from which actions are exempt without `lists_actions`.  `is_precise` is for aliases.
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
     call_graph = CallGraph()
@@ -53,7 +57,7 @@ def run_checks(
         *find_zero_counts(module),
         *check_type_overlap(module, call_graph),
         *check_identity(module, call_graph),
-        *check_aliasing(module, call_graph),
+        *check_aliasing(module, call_graph, is_precise=is_precise),
     )
     ordered = sorted(diagnostics, key=lambda error: (error.span, error.code, error.message))
     # A helper is analysed once for each caller, so it may repeat a diagnostic.

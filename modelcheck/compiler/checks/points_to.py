@@ -9,14 +9,19 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from itertools import combinations, zip_longest
-from typing import TypeAlias, assert_never
+from typing import Final, TypeAlias, assert_never
 
-from modelcheck.compiler.lowering.core.access_paths import has_distinct_places
+from modelcheck.compiler.lowering.core.access_paths import (
+    as_place,
+    has_distinct_places,
+    is_same_place,
+)
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.stmt import For, Place
 from modelcheck.ir.traversal import children, is_expr, walk
+from modelcheck.ir.type_relations import element_type, union_members
 from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import uses_any_local
 from modelcheck.source.frozen import frozen
@@ -37,6 +42,13 @@ class ShapeEnv:
     call: Callable[[ex.Call, tuple[Shape, ...]], Shape]
     bound: Mapping[str, Shape]
     """The variables of the enclosing comprehensions."""
+    is_precise: bool
+    ignored: Place | None = None
+    """A place whose objects are left out."""
+
+    def allocated(self, expr: Expr) -> Shape:
+        """Return the shape of `expr` if all its objects are new."""
+        return allocated_at(expr.type, (*self.frame, id(expr)), is_precise=self.is_precise)
 
 
 _AllocatingExpr: TypeAlias = (
@@ -61,7 +73,13 @@ _AllocatingExpr: TypeAlias = (
 
 def points_to_shape(expr: Expr, env: ShapeEnv) -> Shape:
     """Return the points-to shape of `expr`, visiting every read in it."""
-    return _untruncated_shape(expr, env)[: mutable_depth(expr.type)]
+    is_ignored = env.ignored and (place := as_place(expr)) and is_same_place(place, env.ignored)
+    if is_ignored and not uses_any_local(expr, tuple(env.bound)):
+        return EMPTY_SHAPE
+    shape, depth = _untruncated_shape(expr, env), mutable_depth(expr.type)
+    if env.is_precise and as_place(expr) is None:
+        shape = mark_repeats_across_levels(shape)
+    return {path: level for path, level in shape.items() if len(path) < depth}
 
 
 def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
@@ -71,7 +89,7 @@ def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
         case ex.Local(name):
             return env.bound[name] if name in env.bound else env.local(expr)
         case ex.Constant(name):
-            return entry_shape(expr.type, name)
+            return entry_shape(expr.type, name, is_precise=env.is_precise)
         case ex.Call(_, arguments):
             return env.call(expr, tuple(points_to_shape(argument, env) for argument in arguments))
         case ex.Conditional(test, then, otherwise):
@@ -88,7 +106,9 @@ def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
         case ex.MinMax(_, operand, default) | ex.UniqueElement(operand, default):
             element = _elements(operand, env)
             return element if default is None else join(element, points_to_shape(default, env))
-        case ex.OneOf(operand) | ex.Attribute(operand):
+        case ex.Attribute(operand, name):
+            return element_shape(points_to_shape(operand, env), name)
+        case ex.OneOf(operand):
             return _elements(operand, env)
         case ex.Keys(operand) | ex.MapValues(operand) | ex.Items(operand) | ex.Reversed(operand):
             return points_to_shape(operand, env)  # a view of the object itself
@@ -96,9 +116,12 @@ def _untruncated_shape(expr: Expr, env: ShapeEnv) -> Shape:
             return _comprehension_shape(expr, env)
         case ex.MakeTuple(items):
             return _join_siblings(*(points_to_shape(item, env) for item in items))
-        case ex.MakeRecord(values, ty.RecordType(mutable=True)):
-            fresh = allocated_at(expr.type, (*env.frame, id(expr)))
-            return fresh[:1] + _join_siblings(*(points_to_shape(field, env) for field in values))
+        case ex.MakeRecord(values, ty.RecordType(fields=fields, mutable=True)):
+            parts = (
+                _nested((name if env.is_precise else ITEM,), points_to_shape(value, env))
+                for (name, _), value in zip(fields, values, strict=True)
+            )
+            return {(): env.allocated(expr)[()], **_join_siblings(*parts)}
         case ex.Compare(_, ex.Local(), ex.Literal(None)) | ex.IsInstance(ex.Local()):
             return EMPTY_SHAPE  # no mutation changes the class of an object
         case ex.Let(name, value, body):
@@ -144,34 +167,32 @@ def _immutable_shape(expr: Expr, env: ShapeEnv) -> Shape:
 
 def _fresh_shape(expr: _AllocatingExpr, env: ShapeEnv) -> Shape:
     """Return the shape of an expression that allocates its outermost object, if any."""
-    fresh = allocated_at(expr.type, (*env.frame, id(expr)))
+    fresh = env.allocated(expr)
     match expr:
         case ex.Literal() | ex.Domain() | ex.Range():
             return fresh
         case ex.ListLiteral(elements) | ex.SetLiteral(elements):
-            return fresh[:1] + _join_siblings(
-                *(points_to_shape(element, env) for element in elements)
-            )
+            return container_shape(fresh, *(points_to_shape(element, env) for element in elements))
         case ex.MapLiteral(items):
             for key, _ in items:
                 points_to_shape(key, env)
-            return fresh[:1] + _join_siblings(*(points_to_shape(value, env) for _, value in items))
+            return container_shape(fresh, *(points_to_shape(value, env) for _, value in items))
         case ex.Concat(
             ex.Concat(ex.Slice(items, None, index), added), ex.Slice(same, start, None)
         ) if items == same and index == start and index is not None:
             # `insert`: the slices before and after the index are disjoint.
             points_to_shape(index, env)
-            return fresh[:1] + _join_siblings(_elements(items, env), _elements(added, env))
+            return container_shape(fresh, _elements(items, env), _elements(added, env))
         case ex.Merge(left, right) | ex.Concat(left, right):
-            return fresh[:1] + _join_siblings(_elements(left, env), _elements(right, env))
+            return container_shape(fresh, _elements(left, env), _elements(right, env))
         case ex.Store(operand, key, value):
             if isinstance(value, ex.GetOr) and (value.operand, value.key) == (operand, key):
                 value = value.default  # `setdefault`: the existing value is not duplicated
             points_to_shape(key, env)
-            return fresh[:1] + _join_siblings(_elements(operand, env), points_to_shape(value, env))
+            return container_shape(fresh, _elements(operand, env), points_to_shape(value, env))
         case ex.Convert(operand) | ex.Sorted(operand) | ex.Slice(operand) | ex.Removed(operand):
             _visit_other_operands(expr, operand, env)
-            return fresh[:1] + _elements(operand, env)
+            return container_shape(fresh, _elements(operand, env))
         case ex.SetBinary() | ex.BagBinary() | ex.Subsets():
             _visit_other_operands(expr, None, env)
             return fresh
@@ -190,7 +211,7 @@ def _visit_other_operands(expr: Expr, skipped: Expr | None, env: ShapeEnv) -> No
 def _bind_generators(generators: Iterable[ex.Generator], env: ShapeEnv) -> ShapeEnv:
     """Visit a comprehension's generators, and return the environment inside them."""
     for generator in generators:
-        element = element_shape(points_to_shape(generator.iterable, env))
+        element = target_shape(generator, points_to_shape(generator.iterable, env))
         env = replace(env, bound={**env.bound, **dict.fromkeys(generator.targets, element)})
         for condition in generator.conditions:
             points_to_shape(condition, env)
@@ -207,15 +228,18 @@ def _comprehension_shape(
         case ex.MapComprehension(key, value):
             points_to_shape(key, inner)
             item = value
-    fresh = allocated_at(expr.type, (*env.frame, id(expr)))
-    return fresh[:1] + _merge_iterations(item, expr.generators, points_to_shape(item, inner), inner)
+    fresh = env.allocated(expr)
+    return container_shape(
+        fresh, _merge_iterations(item, expr.generators, points_to_shape(item, inner), inner)
+    )
 
 
 def _merge_iterations(
     element: Expr, generators: tuple[ex.Generator, ...], shape: Shape, env: ShapeEnv
 ) -> Shape:
     """Join the shapes of all iterations; a borrowed object may occur in each."""
-    if _is_distinct_per_iteration(element, generators):
+    is_distinct = has_distinct_objects if env.is_precise else _is_distinct_per_iteration
+    if is_distinct(element, generators):
         return shape
     element_nodes = {id(node) for node in walk(element)}
     depth_of_frame = len(env.frame)
@@ -223,10 +247,22 @@ def _merge_iterations(
     def is_new(region: Region) -> bool:
         return len(region.site) > depth_of_frame and region.site[depth_of_frame] in element_nodes
 
-    return tuple(
-        replace(level, repeated=level.repeated or not all(map(is_new, level.objects)))
-        for level in shape
-    )
+    return {
+        path: replace(level, repeated=level.repeated or not all(map(is_new, level.objects)))
+        for path, level in shape.items()
+    }
+
+
+def has_distinct_objects(element: Expr, generators: tuple[ex.Generator, ...]) -> bool:
+    """Return whether a comprehension, which may be a sort by key, takes no object twice."""
+    match generators:
+        case (
+            ex.Generator((key,), False, ex.Sorted(ex.SetComprehension()) | ex.ListLiteral((_,))),
+            ex.Generator(_, _, items, (ex.Compare(ex.Relation.EQ, rank, ex.Local(name)),)) as inner,
+        ) if name == key and not any(uses_any_local(x, (key,)) for x in (element, items, rank)):
+            return key not in inner.targets and _is_distinct_per_iteration(element, (inner,))
+        case _:
+            return _is_distinct_per_iteration(element, generators)
 
 
 def _is_distinct_per_iteration(element: Expr, generators: tuple[ex.Generator, ...]) -> bool:
@@ -279,12 +315,16 @@ def _takes_distinct_values(generator: ex.Generator, variable: Expr) -> bool:
             return isinstance(generator.iterable.type, ty.SetType) and not generator.unpack
 
 
-# --- The abstract domain of alias analysis: allocation-site regions per nesting level.
+# --- The abstract domain of alias analysis: allocation-site regions per access path.
 #
-# Mutable containers nest linearly: a `dict[P, list[set[Q]]]` has a dict at level 0, lists at level
-# 1 and sets at level 2.  A `Shape` is the points-to set of each level.  A `Region` summarises the
-# objects at one level of a field, or those allocated at one site.  The fields of a mutable record
-# share the level below it.
+# A `dict[P, Node]` has a dict at the path `()`, nodes at `(ITEM,)` and their logs at
+# `(ITEM, "log")`.  A `Shape` is the points-to set, or *level*, of each path.  A `Region` summarises
+# the objects at one path of a field, or those allocated at one site.  Only the *precise* analysis
+# is field-sensitive: in the other, every field of a record is `ITEM`.
+
+Path: TypeAlias = tuple[str, ...]
+
+ITEM: Final = ""
 
 
 @frozen(slots=True)
@@ -293,11 +333,11 @@ class Region:
 
     `owner` is the field or constant that held them on entry (`self.log`), or empty for objects that
     the body allocates at `site`.  `recent` distinguishes the latest allocation (recency
-    abstraction).
+    abstraction).  Objects that have moved at `site` have an owner too.
     """
 
     owner: str
-    level: int
+    path: Path
     site: tuple[int, ...] = ()
     recent: bool = False
 
@@ -310,9 +350,9 @@ class Level:
     repeated: bool = False
 
 
-Shape: TypeAlias = tuple[Level, ...]
+Shape: TypeAlias = Mapping[Path, Level]
 
-EMPTY_SHAPE: Shape = ()
+EMPTY_SHAPE: Shape = {}
 """The shape of a deeply immutable value."""
 
 
@@ -337,51 +377,81 @@ def mutable_depth(type_: Type) -> int:
             return 0
 
 
-def allocated_at(type_: Type, site: tuple[int, ...]) -> Shape:
+def _paths(type_: Type, *, is_precise: bool) -> list[Path]:
+    """Return the paths at which a value of the type may have mutable objects."""
+    depth = mutable_depth(type_)
+    if not is_precise or depth <= 1:
+        return [(ITEM,) * length for length in range(depth)]
+    match type_:
+        case ty.UnionType(options) | ty.TupleType(options):
+            return [path for option in options for path in _paths(option, is_precise=True)]
+        case ty.RecordType(fields=parts):
+            pass
+        case _:
+            parts = ((ITEM, type_.value if isinstance(type_, ty.MapType) else element_type(type_)),)
+    return [(), *((name, *path) for name, part in parts for path in _paths(part, is_precise=True))]
+
+
+def allocated_at(type_: Type, site: tuple[int, ...], *, is_precise: bool) -> Shape:
     """Return the shape of a value whose objects are all allocated at `site`."""
-    return tuple(
-        Level(frozenset({Region("", level, site, recent=True)}))
-        for level in range(mutable_depth(type_))
-    )
+    paths = _paths(type_, is_precise=is_precise)
+    return {path: Level(frozenset({Region("", path, site, recent=True)})) for path in paths}
 
 
-def entry_shape(type_: Type, owner: str) -> Shape:
+def entry_shape(type_: Type, owner: str, *, is_precise: bool) -> Shape:
     """Return the shape of a field or constant at the start of a step."""
-    return tuple(Level(frozenset({Region(owner, level)})) for level in range(mutable_depth(type_)))
+    paths = _paths(type_, is_precise=is_precise)
+    return {path: Level(frozenset({Region(owner, path)})) for path in paths}
 
 
-def join(*shapes: Shape) -> Shape:
+def join(*shapes: Shape, are_siblings: bool = False) -> Shape:
     """Return the least upper bound of the shapes."""
-    return tuple(
-        Level(
-            frozenset(region for level in levels for region in level.objects),
-            any(level.repeated for level in levels),
-        )
-        for levels in zip_longest(*shapes, fillvalue=Level())
-    )
+    joined: dict[Path, Level] = {}
+    for shape in shapes:
+        for path, level in shape.items():
+            if (other := joined.get(path)) is None:
+                joined[path] = level
+                continue
+            is_shared = are_siblings and not level.objects.isdisjoint(other.objects)
+            is_repeated = is_shared or level.repeated or other.repeated
+            joined[path] = Level(level.objects | other.objects, is_repeated)
+    return joined
 
 
 def _join_siblings(*shapes: Shape) -> Shape:
     """Join the shapes of elements of one container; shared objects become `repeated`."""
-    merged: list[Level] = []
-    for level, levels in zip(join(*shapes), zip_longest(*shapes, fillvalue=Level()), strict=True):
-        is_shared = any(left.objects & right.objects for left, right in combinations(levels, 2))
-        merged.append(replace(level, repeated=level.repeated or is_shared))
-    return tuple(merged)
+    return join(*shapes, are_siblings=True)
+
+
+def _nested(prefix: Path, shape: Shape) -> Shape:
+    return {(*prefix, *path): level for path, level in shape.items()}
+
+
+def container_shape(outer: Shape, *elements: Shape) -> Shape:
+    """Return the shape of the outermost object of `outer` if it holds `elements`."""
+    return {(): outer.get((), Level()), **_nested((ITEM,), _join_siblings(*elements))}
 
 
 def mark_repeats_across_levels(shape: Shape) -> Shape:
     """Mark the levels that share objects with another, as the fields of a record can."""
-    counts = Counter(region for level in shape for region in level.objects)
-    return tuple(
-        replace(level, repeated=True) if any(counts[obj] > 1 for obj in level.objects) else level
-        for level in shape
-    )
+    counts = Counter(region for level in shape.values() for region in level.objects)
+    return {
+        path: Level(level.objects, level.repeated or any(counts[obj] > 1 for obj in level.objects))
+        for path, level in shape.items()
+    }
 
 
-def element_shape(shape: Shape) -> Shape:
-    """Return the shape of a container's elements or values."""
-    return shape[1:]
+def element_shape(shape: Shape, field: str | None = None) -> Shape:
+    """Return the shape of a container's elements or values, or of one field of a record."""
+    paths = (path for path in shape if path and (field is None or path[0] in {field, ITEM}))
+    return join(*({path[1:]: shape[path]} for path in paths))
+
+
+def target_shape(loop: For | ex.Generator, iterable: Shape) -> Shape:
+    """Return the shape of each variable of a loop."""
+    element = element_shape(iterable)
+    members = union_members(element_type(loop.iterable.type)) if loop.unpack else ()
+    return element_shape(element) if any(map(ty.is_mutable, members)) else element
 
 
 def age_allocations(shape: Shape, frame: tuple[int, ...]) -> Shape:
@@ -393,30 +463,25 @@ def age_allocations(shape: Shape, frame: tuple[int, ...]) -> Shape:
     def age(region: Region) -> Region:
         return replace(region, recent=False) if region.site[: len(frame)] == frame else region
 
-    return tuple(replace(level, objects=frozenset(map(age, level.objects))) for level in shape)
+    return {path: Level(frozenset(map(age, x.objects)), x.repeated) for path, x in shape.items()}
 
 
-def shape_after_insert(shape: Shape, nesting: int, item: Shape) -> Shape:
-    """Return a container's shape after `item` is inserted at nesting level `nesting`."""
-    return _outer_levels(shape, nesting) + _join_siblings(shape[nesting:], item)
+def shape_after_store(shape: Shape, path: Path, item: Shape, *, is_added: bool) -> Shape:
+    """Return a container's shape after a weak update at `path`, where `item` may be added."""
+    outer = {path[:length]: Level() for length in range(len(path))}
+    return join(outer, shape, _nested(path, item), are_siblings=is_added)
 
 
-def shape_after_update(shape: Shape, nesting: int, changed: Shape) -> Shape:
-    """Return a container's shape after a weak update to `changed` at level `nesting`."""
-    return _outer_levels(shape, nesting) + join(shape[nesting:], changed)
+def is_within(path: Path, outer: Path) -> bool:
+    """Return whether `path` is `outer`, or leads through it."""
+    return path[: len(outer)] == outer
 
 
-def _outer_levels(shape: Shape, nesting: int) -> Shape:
-    return tuple(shape[level] if level < len(shape) else Level() for level in range(nesting))
+def is_repeated_up_to(shape: Shape, path: Path) -> bool:
+    """Return whether a mutation at `path` may be visible through several paths."""
+    return any(level.repeated and is_within(path, outer) for outer, level in shape.items())
 
 
-def is_repeated_up_to(shape: Shape, level: int) -> bool:
-    """Return whether a mutation at `level` may be visible through several paths."""
-    return any(outer.repeated for outer in shape[: level + 1])
-
-
-def first_shared_level(shape: Shape, objects: Iterable[Region]) -> int | None:
-    """Return the first level of `shape` that may contain one of the objects."""
-    regions = frozenset(objects)
-    indexes = (index for index, level in enumerate(shape) if level.objects & regions)
-    return next(indexes, None)
+def shared_paths(shape: Shape, objects: frozenset[Region]) -> list[Path]:
+    """Return the paths of `shape` that may hold one of the objects, outer ones first."""
+    return sorted(path for path, level in shape.items() if level.objects & objects)
