@@ -24,12 +24,13 @@ is_a: Callable[[_Any, _Any], bool] = isinstance
 
 @lru_cache
 def field_names(cls: type[_Any]) -> tuple[str, ...] | None:
-    """Return the field names of a dataclass, without `ClassVar`s; `None` for any other class."""
-    return (
-        tuple(x.name for x in dataclasses.fields(cls))
-        if "__dataclass_fields__" in vars(cls)
-        else None
-    )
+    """Return the fields of a dataclass, or of a class that inherits its `__init__`; else `None`."""
+    for base in cls.__mro__:
+        if "__dataclass_fields__" in vars(base):
+            return tuple(x.name for x in dataclasses.fields(cls))
+        if "__init__" in vars(base):
+            break
+    return None
 
 
 def member_index(member: _Any) -> int:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from enum import Enum
-from functools import partial
+from functools import lru_cache, partial
 from inspect import unwrap
 from types import CodeType
 from typing import Final
@@ -129,15 +130,22 @@ def is_record_of(obj: PyObject, type_: ty.RecordType) -> bool:
 
 
 def build_record(cls: type, fields: dict[str, PyObject]) -> PyObject:
-    """Return an instance of a record's class, without running a plain class's `__init__`."""
+    """Return an instance of a record's class, without running the user's initialiser."""
     if issubclass(cls, dict):
         return fields
-    if issubclass(cls, tuple) or field_names(cls) is not None:
+    if issubclass(cls, tuple) or _has_trivial_constructor(cls):
         return cls(**fields)
     instance: PyObject = object.__new__(cls)
     for name, value in fields.items():
-        setattr(instance, name, value)
+        object.__setattr__(instance, name, value)  # it may be frozen
     return instance
+
+
+@lru_cache
+def _has_trivial_constructor(cls: type[PyObject]) -> bool:
+    if field_names(cls) is None or hasattr(cls, "__post_init__"):
+        return False
+    return all(field.init for field in dataclasses.fields(cls))
 
 
 def format_object(obj: PyObject) -> str:

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias
 
-from modelcheck.engines.python.value_conversion import StoredText
+from modelcheck.engines.python.value_conversion import StoredText, build_record
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import RecordType, Type, is_dict_record
 from modelcheck.lang import Map
@@ -88,8 +88,8 @@ def record_freezer(cls: type, parts: tuple[Freezer, ...], type_: Type) -> Freeze
         if len(values) != len(parts):
             raise TypeMismatch(obj, type_)
         frozen = (freeze(part) for freeze, part in zip(parts, values, strict=True))
-        if names is not None:  # some may be keyword-only
-            return cls(**dict(zip(names, frozen, strict=True)))
+        if names is not None:
+            return build_record(cls, dict(zip(names, frozen, strict=True)))
         return tuple(frozen) if cls is tuple else cls(*frozen)
 
     return _interning_freezer(cls, rebuild, type_)

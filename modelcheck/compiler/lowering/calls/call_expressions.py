@@ -3,40 +3,61 @@
 from __future__ import annotations
 
 import ast
-from copy import deepcopy
-from dataclasses import replace
+from dataclasses import is_dataclass, replace
 from functools import partial
+from inspect import isabstract
 from itertools import chain
-from typing import Final, is_typeddict
+from typing import Final, cast, is_typeddict
 
-from modelcheck.compiler.lowering.calls import helper_calls
+from modelcheck.compiler.lowering.calls import helper_calls, recursion
 from modelcheck.compiler.lowering.calls.closures import lower_closure_call, lower_specialised_call
+from modelcheck.compiler.lowering.calls.functions import check_result_is_known
 from modelcheck.compiler.lowering.calls.helper_calls import Helper, lower_helper_call
 from modelcheck.compiler.lowering.calls.library import lower_library_call
-from modelcheck.compiler.lowering.calls.method_calls import lower_method_call
+from modelcheck.compiler.lowering.calls.method_calls import lower_class_call, lower_method_call
 from modelcheck.compiler.lowering.calls.process_checks import lower_checked_read
 from modelcheck.compiler.lowering.calls.sequential import lower_history_event, lower_sequential_call
 from modelcheck.compiler.lowering.core import builders, dispatch, effects
-from modelcheck.compiler.lowering.core.arguments import require_deterministic
+from modelcheck.compiler.lowering.core.arguments import match_arguments, require_deterministic
 from modelcheck.compiler.lowering.core.coercions import as_variadic
-from modelcheck.compiler.lowering.core.context import Instance, LoweringError
+from modelcheck.compiler.lowering.core.context import Instance, LoweringError, SpecialisationKey
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import element_by_index_error
 from modelcheck.compiler.lowering.expressions import dict_records, strings
 from modelcheck.compiler.lowering.expressions.collection_literals import check_hashable
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.expressions.real_numbers import with_real_arithmetic
-from modelcheck.compiler.lowering.expressions.records import RecordDisplay, lower_record_constructor
+from modelcheck.compiler.lowering.expressions.records import (
+    RecordDisplay,
+    lower_given_fields,
+    lower_record_constructor,
+)
 from modelcheck.compiler.lowering.primitives.builtin_functions import BUILTINS, UNSUPPORTED_BUILTINS
 from modelcheck.compiler.lowering.primitives.intrinsics import INTRINSICS
 from modelcheck.compiler.lowering.primitives.iterator_builtins import lower_fromkeys
 from modelcheck.compiler.lowering.primitives.itertools_functions import flatten
 from modelcheck.compiler.lowering.resolution import name_resolution, source_lookup, type_analysis
+from modelcheck.compiler.lowering.resolution.initialisers import Initialiser, find_initialiser
 from modelcheck.compiler.lowering.resolution.record_classes import is_plain_class
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import assignable_join, dict_shapes, element_type, item_types
-from modelcheck.ir.types import INT, ListKind, ListType, SetType, Type
+from modelcheck.ir.type_relations import (
+    assignable_join,
+    dict_shapes,
+    element_type,
+    erase_bounds,
+    item_types,
+)
+from modelcheck.ir.types import (
+    INT,
+    NEVER,
+    ListKind,
+    ListType,
+    RecordType,
+    SetType,
+    Type,
+    is_mutable,
+)
 from modelcheck.lang import Component
 from modelcheck.lang.marks import MARK
 from modelcheck.lang.monotonic import is_monotonic
@@ -47,6 +68,8 @@ from modelcheck.loader.syntax.traversal import located
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.quoting import did_you_mean, quote_names
+
+_DISPLAYS: Final = (ex.ListLiteral, ex.SetLiteral, ex.MapLiteral)
 
 _STDLIB_HINTS: Final = {
     "random": "write `oneof(options)`, which tries every option",
@@ -160,6 +183,10 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
     function = node.func
     if isinstance(function, ast.Attribute):
         owner = name_resolution.lookup_qualified(function.value, scope)
+        if isinstance(owner, type) and (
+            call := lower_class_call(owner, function.attr, node, scope)
+        ):
+            return call
         if not isinstance(owner, type) or name_resolution.is_sort_or_enum(owner):
             return lower_method_call(node, function, scope)
         if owner is dict and function.attr == "fromkeys":
@@ -186,6 +213,11 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
     display = dict_records.as_dict_display(node) if callee is dict or is_typeddict(callee) else None
     if display and (record := dict_records.lower_dict_display(display, scope, expected)):
         return record
+    if isabstract(callee):
+        hint = f"`{name}` is abstract: define its abstract methods"
+        raise LoweringError(expressions.UnsupportedCall(name, hint, span=scope.span(node)))
+    if isinstance(callee, type) and is_dataclass(callee) and hasattr(callee, "__post_init__"):
+        return _lower_post_init(callee, node, scope)
     if isinstance(callee, type) and is_plain_class(callee, scope.context):
         return _lower_plain_constructor(callee, node, scope)
     for primitive, lower in (*INTRINSICS, *BUILTINS):
@@ -379,25 +411,59 @@ def _lower_plain_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     Raises: `LoweringError` if `__init__` returns early, or uses `self` other than for its fields.
     """
     span = scope.span(node)
-    fields = [
-        name for name, _ in type_analysis.analyse_record_class(cls, scope.context, span).fields
-    ]
-    function = vars(cls)["__init__"]
-    unit, original = source_lookup.find_definition(function, scope.context, span, cls.__name__)
-    definition = deepcopy(source_lookup.with_plain_parameters(original))
-    own = definition.args.args.pop(0).arg
-    definition = _FieldsAsLocals(own, fields).visit(definition)
-    for child in ast.walk(definition):
-        if isinstance(child, ast.Return) or (isinstance(child, ast.Name) and child.id == own):
-            hint = f"in `__init__`, use `{own}` only to assign and read fields, and do not `return`"
-            raise LoweringError(UnsupportedType(cls.__name__, hint, span=unit.span(child)))
+    type_ = type_analysis.analyse_record_class(cls, scope.context, span)
+    if (initialiser := find_initialiser(cls, "__init__", scope.context, span)) is None:
+        match_arguments(node, scope, f"{cls.__name__}()", min_args=0)
+        return ex.MakeRecord((), type_, span=span)
+    definition = _constructor_definition(initialiser, type_)
+    function = source_lookup.specialised_method(
+        initialiser.function, cls, definition, scope.context
+    )
+    return lower_helper_call(Helper(function, None, scope.instance), node, scope)
+
+
+def _lower_post_init(cls: type, node: ast.Call, scope: Scope) -> Expr:
+    """Lower a call of a dataclass, as a function of the fields that `__post_init__` starts with."""
+    span, context = scope.span(node), scope.context
+    type_ = type_analysis.analyse_record_class(cls, context, span)
+    values = lower_given_fields(cls, type_, node, scope)
+    initialiser = cast("Initialiser", find_initialiser(cls, "__post_init__", context, span, values))
+    definition, parameters = initialiser.definition, dict[str, Type]()
+    for name, field_type in type_.fields:
+        if name in values:
+            parameter = f"given.{name}"
+            parameters[parameter] = erase_bounds(field_type)
+            value: ast.expr = ast.Name(parameter, ast.Load())
+            if is_mutable(field_type) and isinstance(values[name], _DISPLAYS):
+                # Filling a copy is no side effect, so a comprehension may do it.
+                value = ast.Call(ast.Attribute(value, "copy", ast.Load()), [], [])
+                definition.name += f".{name}"
+            target = ast.Name(f"{initialiser.own}.{name}", ast.Store())
+            definition.body.insert(0, located(ast.Assign([target], value), definition))
+    call = f"{cls.__name__}.{definition.name}"
+    definition.args.args += [located(ast.arg(name), definition) for name in parameters]
+    definition = _constructor_definition(initialiser, type_)
+    inner = scope.callee_scope(
+        scope.instance, initialiser.unit, definition, None, old=False, call=call
+    )
+    key = SpecialisationKey(
+        call, scope.instance, tuple(parameters.items()), False, inner.allows_old
+    )
+    function = recursion.specialise(recursion.Callee(key, definition, NEVER, inner, span))
+    check_result_is_known(function)
+    return ex.Call(function, tuple(values.values()), False, type_, span=span)
+
+
+def _constructor_definition(initialiser: Initialiser, type_: RecordType) -> ast.FunctionDef:
+    own, fields = initialiser.own, [name for name, _ in type_.fields]
+    definition = _FieldsAsLocals(own, fields).visit(initialiser.definition)
+    (definition.args.posonlyargs or definition.args.args).pop(0)
+    last = definition.body[-1]
     keywords = [ast.keyword(name, _take_value(f"{own}.{name}", definition)) for name in fields]
-    display = RecordDisplay(ast.Constant(cls.__name__), [], keywords)
-    definition.body.append(ast.copy_location(ast.Return(display), original.body[-1]))
-    definition.name, definition.returns = f"new_{cls.__name__}", None
-    ast.fix_missing_locations(definition)
-    helper = Helper(function, None, scope.instance, definition=definition)
-    return lower_helper_call(helper, node, scope)
+    display = RecordDisplay(ast.Constant(type_.name), [], keywords)
+    definition.body.append(ast.copy_location(ast.Return(display), last))
+    definition.name, definition.returns = f"new_{type_.name}", None
+    return ast.fix_missing_locations(definition)
 
 
 def _take_value(local: str, definition: ast.FunctionDef) -> ast.expr:

@@ -30,7 +30,7 @@ from modelcheck.compiler.lowering.expressions.tabulation import with_passed_stri
 from modelcheck.compiler.lowering.resolution import component_instantiation, component_types
 from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
-from modelcheck.compiler.lowering.resolution.record_classes import find_member
+from modelcheck.compiler.lowering.resolution.record_classes import find_member, instances_of
 from modelcheck.compiler.lowering.resolution.source_lookup import (
     GENERATED_DEFINITION,
     annotation_spans,
@@ -142,6 +142,8 @@ def _resolve_method(
         instance, name = argument.instance, argument.name
         if GENERATED_DEFINITION in vars(argument.function):
             return Helper(argument.function, instance.cls, instance, reads_pre_state=old)
+    if name in instance.constants and isinstance(getattr(instance.cls, name), type):
+        return None
     owner = _defining_class(name, instance.cls.__mro__)
     return owner and _member_helper(name, owner, node, instance, old, scope)
 
@@ -369,7 +371,9 @@ def _lower_arguments(
         for variable, type_ in type_arguments.items():
             type_arguments[variable] = merge_collections(type_, scope)
         type_arguments |= helper.instance.type_arguments
-        if is_open(annotation):
+        if is_open(annotation) or instances_of(annotation, argument.type, scope.context) == [
+            *union_members(argument.type)
+        ]:
             types.append(functions.parameter_type(argument))
         elif not component_types.is_abstract_collection(annotation):
             declared = analyse_annotation(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from copy import deepcopy
 from dataclasses import replace
 from types import FunctionType
 from typing import Any, Final
@@ -12,17 +13,20 @@ from modelcheck.compiler.lowering.calls import library
 from modelcheck.compiler.lowering.calls.helper_calls import Helper, lower_helper_call
 from modelcheck.compiler.lowering.core import dispatch, type_errors
 from modelcheck.compiler.lowering.core.arguments import match_arguments
+from modelcheck.compiler.lowering.core.builders import none
 from modelcheck.compiler.lowering.core.coercions import as_variadic
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement, has_effect
 from modelcheck.compiler.lowering.core.method_rewrites import access_root
 from modelcheck.compiler.lowering.core.scope import Scope
+from modelcheck.compiler.lowering.core.unions import merge_types
 from modelcheck.compiler.lowering.expressions import strings
 from modelcheck.compiler.lowering.expressions.dict_records import lower_dict_method
 from modelcheck.compiler.lowering.expressions.integers import count_bits
 from modelcheck.compiler.lowering.expressions.records import lower_record_update
 from modelcheck.compiler.lowering.primitives import counters, dicts, lists, sets
 from modelcheck.compiler.lowering.primitives.collections import MethodTable
+from modelcheck.compiler.lowering.resolution import source_lookup
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.record_classes import find_member
 from modelcheck.ir import types as ty
@@ -32,9 +36,10 @@ from modelcheck.ir.stmt import CallStmt, Function, If, LocalPlace, Parameter, Re
 from modelcheck.ir.type_relations import dict_shapes, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
+from modelcheck.lang import Component, Spec
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import NotNarrowed
-from modelcheck.loader.syntax.traversal import blocking_flag
+from modelcheck.loader.syntax.traversal import blocking_flag, located
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.quoting import did_you_mean
 
@@ -189,6 +194,8 @@ def lower_record_method(
         owner, function = find_member(name, mro) or (None, None)
         if is_property:
             function = function.fget if isinstance(function, property) else None
+        elif isinstance(function, staticmethod | classmethod):
+            function = _bound_to_class(function, mro[0], node, scope, has_receiver=True)
         if not isinstance(function, FunctionType) or function.__module__ in {"collections", "enum"}:
             return None
         exact = receiver if len(members) == 1 else Narrow(receiver, member, span=receiver.span)
@@ -200,6 +207,59 @@ def lower_record_method(
         helper = Helper(function, owner, scope.instance, receiver=exact)
         calls.append(lower_helper_call(helper, node, scope))
     return calls[0] if len(calls) == 1 else _dispatch(receiver, calls)
+
+
+def lower_class_call(cls: type, name: str, node: ast.Call, scope: Scope) -> Call | None:
+    """Lower `Class.factory(...)` or `Class.method(record, ...)`; return `None` for other calls."""
+    owner, member = find_member(name, cls.__mro__) or (object, None)
+    if scope.context.loaded.local_module(owner.__module__) is None:
+        return None
+    if isinstance(member, staticmethod | classmethod):
+        function = _bound_to_class(member, cls, node, scope, has_receiver=False)
+        return function and lower_helper_call(Helper(function, None, scope.instance), node, scope)
+    if not isinstance(member, FunctionType) or not node.args or issubclass(cls, Spec | Component):
+        return None
+    receiver = dispatch.lower_expr(node.args[0], scope)
+    if cls not in scope.context.classes.get(getattr(receiver.type, "name", ""), object).__mro__:
+        return None
+    rest = ast.copy_location(ast.Call(node.func, node.args[1:], node.keywords), node)
+    return lower_helper_call(Helper(member, owner, scope.instance, receiver=receiver), rest, scope)
+
+
+def _bound_to_class(
+    member: staticmethod[..., object] | classmethod[Any, ..., object],
+    cls: type,
+    node: ast.Call,
+    scope: Scope,
+    *,
+    has_receiver: bool,
+) -> FunctionType | None:
+    """Return a static or class method as a function, or as a method that ignores its receiver."""
+    function, context, text = member.__func__, scope.context, ast.unparse(node.func)
+    if not isinstance(function, FunctionType) or not context.loaded.local_module(
+        function.__module__
+    ):
+        return None
+    definition = deepcopy(
+        source_lookup.find_definition(function, context, scope.span(node), text)[1]
+    )
+    parameters = definition.args.posonlyargs or definition.args.args
+    if isinstance(member, classmethod):
+        own = parameters.pop(0).arg
+        for child in ast.walk(definition):
+            match child:
+                case ast.Name(name, ast.Load()) if name == own:
+                    source_lookup.bind_class(child, cls)
+                case ast.Name(name) | ast.arg(name) if name in {own, "super"}:
+                    hint = f"write it without `super()`, and without rebinding `{own}`"
+                    raise LoweringError(
+                        expressions.UnsupportedCall(text, hint, span=scope.span(node))
+                    )
+                case _:
+                    pass
+    if has_receiver:
+        parameters.insert(0, located(ast.arg("the receiver"), definition))
+    return source_lookup.specialised_method(function, cls, definition, context)
 
 
 def lower_record_property(receiver: Expr, node: ast.Attribute, scope: Scope) -> Expr | None:
@@ -220,18 +280,22 @@ def lower_record_property(receiver: Expr, node: ast.Attribute, scope: Scope) -> 
 def _dispatch(receiver: Expr, calls: list[Call]) -> Call | None:
     """Return a call of a generated function that makes the one of `calls` for its receiver's class.
 
-    Return `None` if the overriding methods differ in their signatures or defaults.
+    Return `None` if the overriding methods differ in their defaults, or no type has their results.
     """
-
-    def signature(call: Call) -> tuple[object, ...]:
-        types: list[Type | None] = [parameter.type for parameter in call.function.parameters[1:]]
-        return (*types, call.function.result, *call.arguments[1:])
-
-    if not calls or any(signature(call) != signature(calls[0]) for call in calls):
+    if not calls or any(call.arguments[1:] != calls[0].arguments[1:] for call in calls):
         return None
+    type_ = calls[0].type
+    for call in calls:
+        if (merged := merge_types(type_, call.type)) is None:
+            return None
+        type_ = merged
+    has_result = any(call.function.result is not None for call in calls)
     first, span = calls[0], calls[0].span
     own = Local(first.function.parameters[0].name, receiver.type, span=span)
     parameters = (Parameter(own.name, own.type, span=span), *first.function.parameters[1:])
+    if len({tuple(x.type for x in call.function.parameters[1:]) for call in calls}) > 1:
+        pairs = zip(parameters, (receiver, *first.arguments[1:]), strict=True)
+        parameters = tuple(replace(parameter, type=value.type) for parameter, value in pairs)
     arguments = tuple(
         Local(parameter.name, parameter.type, span=span) for parameter in parameters[1:]
     )
@@ -242,11 +306,15 @@ def _dispatch(receiver: Expr, calls: list[Call]) -> Call | None:
         branch: tuple[Stmt, ...] = (Return(call, span=span),)
         if override.function.result is None:
             branch = (CallStmt(call, None, span=span),)
+            if has_result:
+                branch = (*branch, Return(none(span), span=span))
         elif has_effect(override.function):
-            result = LocalPlace(f"{first.function.name}_result", call.type, span=span)
+            result = LocalPlace(f"{first.function.name}_result", type_, span=span)
             returned = Return(Local(result.name, result.type, span=span), span=span)
             branch = (CallStmt(call, result, span=span), returned)
         test = IsInstance(own, (member,), span=span)
         body = (If(test, branch, body, span=span),) if body else branch
-    function = Function(first.function.name, parameters, body, first.function.result, span=span)
-    return replace(first, function=function, arguments=(receiver, *first.arguments[1:]))
+    function = Function(
+        first.function.name, parameters, body, type_ if has_result else None, span=span
+    )
+    return replace(first, function=function, arguments=(receiver, *first.arguments[1:]), type=type_)

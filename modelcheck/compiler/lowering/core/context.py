@@ -10,6 +10,7 @@ import ast
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import dropwhile
+from types import FunctionType
 from typing import Any, NamedTuple, TypeAlias
 
 from modelcheck.compiler.lowering.core.inference import Extensions, Inference
@@ -188,6 +189,11 @@ class LoweringContext:
     )
     """Cache of lowered helpers."""
     calls: ActiveCalls = field(default_factory=ActiveCalls)
+    specialised_methods: dict[object, FunctionType] = field(
+        default_factory=dict[object, FunctionType]
+    )
+    hierarchies: dict[type, list[type]] = field(default_factory=dict[type, list[type]])
+    """The classes that each annotation has stood for in this round."""
     records_in_progress: tuple[type, ...] = ()
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
 from itertools import combinations
+from types import FunctionType
 from typing import Any, Final, TypeAlias, is_typeddict
 
 from modelcheck.compiler.lowering.core.narrowing import make_union
@@ -235,6 +236,10 @@ class Inference:
     functions: dict[object, LocalFacts] = field(default_factory=dict[object, LocalFacts])
     folded: dict[str, Span] = field(default_factory=dict[str, Span])
     """The constants whose values were used at compile time, each with such a place."""
+    constructed: list[type] = field(default_factory=list[type])
+    """The record classes that have instances."""
+    is_outdated: bool = False
+    """Whether the inferred types rest on a wrong guess about `constructed`."""
     shapes: DictShapes = field(default_factory=DictShapes)
     compiles_undeclared_components: bool = True
     """Whether a component without an annotation is compiled; one that selects claims always is."""
@@ -261,6 +266,11 @@ class Inference:
     def finish_round(self) -> bool:
         """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""
         unsettled, self.unsettled = self.unsettled, None
+        if self.is_outdated:  # at most once for each class
+            self.record_fields, self.fields, self.functions = {}, {}, {}
+            self.attribute_options = {}
+            self.is_outdated, self.rounds = False, 0
+            return False
         self.rounds += 1
         if unsettled is not None and self.rounds == self.max_rounds:
             raise SpecError(unsettled)
@@ -338,6 +348,29 @@ class Inference:
             types[cls, name] = refined
             self.unsettled = RecursiveType(cls.__name__, span=value.span)
 
+    def _relatives(self, cls: type, name: str) -> list[type]:
+        """Return the classes whose field `name` has the same type, since they share its code."""
+        bases = {
+            base
+            for base in cls.__mro__
+            for method in vars(base).values()
+            if isinstance(method, FunctionType) and name in method.__code__.co_names
+        }
+        return [
+            other
+            for other, field_name in self.record_fields
+            if field_name == name
+            and not bases.isdisjoint(other.__mro__)
+            and "__dataclass_fields__" not in vars(cls).keys() & vars(other)
+        ]
+
+    def record_field(self, cls: type, name: str, initial: Type) -> Type:
+        """Return the type so far of a record's field, which is inferred from now on."""
+        if (cls, name) not in self.record_fields:
+            known = (self.record_fields[other, name] for other in self._relatives(cls, name))
+            self.record_fields[cls, name] = next(known, initial)
+        return self.record_fields[cls, name]
+
     def observe_record_field(self, cls: type, name: str, type_: Type, span: Span) -> None:
         before = self.record_fields.get((cls, name), ty.NEVER)
         joined = assignable_join(erase_bounds(type_), before)
@@ -345,6 +378,8 @@ class Inference:
             joined = with_options(with_options(joined, before), type_)  # a join may drop them
         if joined != before:
             self.record_fields[cls, name] = joined
+            for relative in self._relatives(cls, name):
+                self.record_fields[relative, name] = joined
             self.unsettled = RecursiveType(cls.__name__, span=span)
             if before in {ty.NEVER, ty.NONE} and frame_label(cls.__name__):  # finitely often
                 self.max_rounds = max(self.max_rounds, self.rounds + _ROUNDS_AFTER_NEW_SLOT)

@@ -205,14 +205,19 @@ def are_never_equal(left: Type, right: Type) -> bool:
     return not may_compare_equal(erase_bounds(left), erase_bounds(right))
 
 
+def is_undecorated_subclass(cls: type) -> bool:
+    """Return whether a class inherits a record's fields; it can have more, even if frozen."""
+    return any(hasattr(cls, x) and x not in vars(cls) for x in ("_fields", "__dataclass_fields__"))
+
+
 def lacks_attribute(type_: Type, name: str, classes: Mapping[str, type]) -> bool:
     """Return whether CPython certainly raises `AttributeError` for `name` on a `type_`."""
     class_name = ty.show_type(erase_bounds(type_)).partition("[")[0]
     cls = classes.get(class_name) or _BUILTIN_CLASSES.get(class_name)
     if cls is None or hasattr(cls, "__post_init__"):
         return False
-    if isinstance(type_, ty.RecordType) and type_.by_identity:  # any method may add an attribute
-        return False
+    if isinstance(type_, ty.RecordType) and (type_.by_identity or is_undecorated_subclass(cls)):
+        return False  # any method may add an attribute
     owners = [*cls] if issubclass(cls, Enum) else [cls, *type.__subclasses__(cls)]
     if cls in _BUILTIN_CLASSES.values():
         owners = [cls]

@@ -15,11 +15,19 @@ from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.method_rewrites import access_root, is_load
 from modelcheck.compiler.lowering.core.narrowing import is_narrowable
 from modelcheck.compiler.lowering.core.scope import Scope
-from modelcheck.compiler.lowering.core.type_errors import format_type, not_indexable_error
+from modelcheck.compiler.lowering.core.type_errors import (
+    format_type,
+    is_undecorated_subclass,
+    not_indexable_error,
+)
 from modelcheck.compiler.lowering.core.unions import narrow_index, narrow_key, narrow_operand
 from modelcheck.compiler.lowering.expressions.member_access import field_type
 from modelcheck.compiler.lowering.resolution import name_resolution
-from modelcheck.compiler.lowering.resolution.record_classes import is_frozen
+from modelcheck.compiler.lowering.resolution.record_classes import (
+    is_frozen,
+    is_plain_class,
+    is_property,
+)
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr, Local
@@ -169,6 +177,17 @@ def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringEr
         elif isinstance(node, ast.Attribute) and not scope.is_self(node.value):
             owner = dispatch.lower_expr(node.value, scope).type
             if isinstance(owner, ty.RecordType):
+                cls = scope.context.classes.get(owner.name, tuple)
+                is_open = owner.by_identity or is_undecorated_subclass(cls)
+                if is_open and owner.field_type(node.attr) is None:
+                    hint = f"make `{node.attr}` a field that each new `{owner.name}` has"
+                    if is_property(cls, node.attr):
+                        hint = f"make the setter of `{node.attr}` a method, and call it"
+                    elif is_plain_class(cls, scope.context):
+                        hint = f"assign `self.{node.attr}` in `{owner.name}.__init__`"
+                    return LoweringError(
+                        InvalidAssignmentTarget(verb, hint, span=span, keeps_meaning=True)
+                    )
                 hint = f"the record is immutable: {_record_update_hint(node, scope)}"
                 is_mistake = isinstance(node.ctx, ast.Store) and not owner.mutable
                 return LoweringError(

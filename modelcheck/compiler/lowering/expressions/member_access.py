@@ -20,6 +20,7 @@ from modelcheck.compiler.lowering.resolution import name_resolution
 from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
+from modelcheck.ir.collection_methods import MUTATING_METHODS
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, dict_shapes, is_assignable, union_members
 from modelcheck.ir.types import Type
@@ -27,7 +28,12 @@ from modelcheck.ir.values import Atom, frame_label
 from modelcheck.lang import Component, Spec
 from modelcheck.lang import old as old_intrinsic
 from modelcheck.loader.errors.classes import ClassAttribute, ComponentAsValue
-from modelcheck.loader.errors.expressions import InvalidOldArgument, OldOutsideStep, UnknownField
+from modelcheck.loader.errors.expressions import (
+    InvalidOldArgument,
+    NotAValue,
+    OldOutsideStep,
+    UnknownField,
+)
 from modelcheck.loader.errors.typing import UnknownAttribute, UnknownMember
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import is_total, may_choose
@@ -146,6 +152,17 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
     cls, text = instance.cls, ast.unparse(node)
     if callable(getattr(cls, node.attr, None)) or node.attr in instance.arguments:
         hint = f"`{node.attr}` is a method: call it, as `{text}(...)`"
+        calls = (call for call in scope.nodes() if isinstance(call, ast.Call))
+        if any(
+            node in (*x.args, *(k.value for k in x.keywords))
+            and isinstance(x.func, ast.Attribute)
+            and x.func.attr not in MUTATING_METHODS
+            for x in calls
+        ):
+            hint = f"call `{text}(...)` here, and pass its result"
+            raise LoweringError(
+                NotAValue(text, "a method", hint, span=scope.span(node), is_mistake=False)
+            )
     elif node.attr in instance.omitted_fields:
         hint = "with these arguments it is not stored: record what you need in a field of your own"
     else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping, Sequence
-from dataclasses import MISSING, fields, is_dataclass
+from dataclasses import MISSING, fields, is_dataclass, replace
 from typing import Any, cast
 
 from modelcheck.compiler.lowering.core import dispatch
@@ -79,7 +79,16 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     """
     span = scope.span(node)
     type_ = type_analysis.analyse_record_class(cls, scope.context, span)
-    arguments = _match_arguments(node, type_, scope, positional_fields(cls))
+    return MakeRecord(tuple(lower_given_fields(cls, type_, node, scope).values()), type_, span=span)
+
+
+def lower_given_fields(
+    cls: type, type_: RecordType, node: ast.Call, scope: Scope
+) -> dict[str, Expr]:
+    """Return the fields that a constructor call sets, before any `__post_init__`."""
+    span, computed = scope.span(node), _computed_fields(cls)
+    accepted = replace(type_, fields=tuple(x for x in type_.fields if x[0] not in computed))
+    arguments = _match_arguments(node, accepted, scope, positional_fields(cls))
     values: dict[str, Expr] = {}
     for name, field_type in type_.fields:
         if name in arguments:
@@ -94,6 +103,8 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
                 raise _arguments_error(problem, type_, span, is_mistake=False)
             continue
         defaults = _field_defaults(cls)
+        if name in computed and name not in defaults:
+            continue
         default = to_ir_constant(defaults[name], scope.context, span) if name in defaults else None
         if default is None:
             problem = f"`{type_.name}` is missing the argument `{name}`"
@@ -102,7 +113,11 @@ def lower_record_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
         if type_analysis.is_inferred_field(cls, name, scope.context):
             _fit_inferred_field(cls, name, values[name], field_type, scope)
     check_evaluation_order(node, scope, arguments, values)
-    return MakeRecord(tuple(values.values()), type_, span=span)
+    return values
+
+
+def _computed_fields(cls: type) -> list[str]:
+    return [field.name for field in fields(cls) if not field.init] if is_dataclass(cls) else []
 
 
 def _lower_field_value(cls: type, name: str, node: ast.expr, type_: Type, scope: Scope) -> Expr:
@@ -161,7 +176,7 @@ def positional_fields(cls: type) -> tuple[str, ...] | None:
     declared = fields(record_class) if is_dataclass(record_class) else ()
     if not any(field.kw_only for field in declared):
         return None
-    return tuple(field.name for field in declared if not field.kw_only)
+    return tuple(field.name for field in declared if field.init and not field.kw_only)
 
 
 def _match_arguments(
@@ -231,6 +246,9 @@ def _updated(operand: Expr, node: ast.Call, scope: Scope) -> Expr:
     span, type_ = scope.span(node), cast("RecordType", operand.type)
     arguments = _match_arguments(node, type_, scope)
     cls = scope.context.classes[type_.name]
+    if hasattr(cls, "__post_init__") or _computed_fields(cls):
+        hint = f"it initialises the copy again: write `{cls.__name__}(...)` with every argument"
+        raise LoweringError(UnsupportedCall(ast.unparse(node.func), hint, span=span))
     values = {
         name: _lower_field_value(cls, name, arguments[name], field_type, scope)
         if name in arguments

@@ -18,9 +18,11 @@ from modelcheck.compiler.lowering.core.builders import (
     integer,
     iterator,
     make_tuple,
+    with_value,
 )
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.inference import Extensions
+from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, type_mismatch_error
 from modelcheck.compiler.lowering.expressions import collection_literals, comprehensions, strings
@@ -37,6 +39,7 @@ from modelcheck.compiler.lowering.primitives.intrinsics import CallLowering
 from modelcheck.compiler.lowering.primitives.itertools_functions import ITERTOOLS
 from modelcheck.compiler.lowering.primitives.lists import lower_deque_call
 from modelcheck.compiler.lowering.resolution import name_resolution
+from modelcheck.compiler.lowering.resolution.record_classes import instances_of
 from modelcheck.compiler.lowering.resolution.type_analysis import MAX_COUNT
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -53,7 +56,7 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Map
 from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
 from modelcheck.loader.syntax.traversal import located
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import is_total, may_choose
 from modelcheck.runtime.iteration import iteration_keys, iteration_length
 from modelcheck.source.span import Span, is_generated
 
@@ -428,6 +431,13 @@ def _lower_isinstance(node: ast.Call, scope: Scope, _expected: Type | None) -> E
         for member in members
         if any(coercions.is_subclass(member, tested) for tested in tested_types)
     )
+    if not tested_types:  # a subclass that only another spec puts here
+        false = ex.Literal(False, ty.BOOL, span=scope.span(node))
+        return (
+            false
+            if is_total(value) and not may_choose(value)
+            else with_value(value, "the object", lambda _: false)
+        )
     if not matching:
         names = " | ".join(format_type(tested) for tested in tested_types)
         hint = f"test for one or more members of {format_type(value.type)}"
@@ -438,6 +448,8 @@ def _lower_isinstance(node: ast.Call, scope: Scope, _expected: Type | None) -> E
 def _tested_types(node: ast.expr, members: Sequence[Type], scope: Scope) -> list[Type]:
     """Return the type that a class names, or the members that a bare `tuple` or `Map` tests for."""
     cls = name_resolution.lookup_qualified(node, scope)
+    if (derived := instances_of(cls, make_union(members), scope.context)) is not None:
+        return derived
     instances = [
         member
         for member in members

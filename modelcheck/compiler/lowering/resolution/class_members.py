@@ -31,7 +31,10 @@ from modelcheck.compiler.lowering.resolution.record_classes import (
     is_plain_class,
 )
 from modelcheck.compiler.lowering.resolution.source_lookup import find_source_unit
-from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
+from modelcheck.compiler.lowering.resolution.type_analysis import (
+    analyse_annotation,
+    is_record_class,
+)
 from modelcheck.ir.claims import ROLES
 from modelcheck.ir.module import Field
 from modelcheck.ir.named_bounds import without_bounds
@@ -305,7 +308,9 @@ class _MemberCollector:
 
     def _set_default(self, target: ast.Name, value: ast.expr, cls: type, unit: UserModule) -> None:
         name = target.id
-        is_code = callable(vars(cls).get(name)) or hasattr(vars(cls).get(name), "__get__")
+        member = vars(cls).get(name)
+        is_record = is_record_class(member) or is_plain_class(member, self.context)
+        is_code = (callable(member) and not is_record) or hasattr(member, "__get__")
         is_taken = name in self.methods or name in self.instance.arguments
         is_special = is_code or is_taken or name.startswith("__")
         if is_special or name in self.invalid_defaults:

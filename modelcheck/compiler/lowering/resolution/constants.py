@@ -12,7 +12,10 @@ from typing import Any, cast
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.unions import join_types, merge_types
 from modelcheck.compiler.lowering.resolution import type_analysis
-from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
+from modelcheck.compiler.lowering.resolution.record_classes import (
+    has_class_constant,
+    observe_construction,
+)
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations import is_assignable, item_types, union_members
@@ -97,6 +100,7 @@ def is_expected_tuple(obj: object, expected: Type | None) -> bool:
 def _record_constant(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
+    observe_construction(cls, context)
     type_ = type_analysis.analyse_annotation(cls, context, span)
     declared = type_.fields if isinstance(type_, ty.RecordType) else ()
     converted: list[tuple[Value, Type] | None] = []

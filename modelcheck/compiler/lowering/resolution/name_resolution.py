@@ -17,6 +17,8 @@ from modelcheck.compiler.lowering.core.method_rewrites import is_load
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import element_by_index_error
 from modelcheck.compiler.lowering.resolution import constants
+from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
+from modelcheck.compiler.lowering.resolution.source_lookup import BOUND_CLASS
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
 from modelcheck.ir.type_relations import make_optional, union_members
@@ -59,7 +61,7 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
         raise LoweringError(expressions.NestedDefinition(node.id, span=span))
     if node.id in scope.local_names:
         raise LoweringError(undefined_local_error(node.id, scope, span))
-    obj = lookup_global(node.id, scope)
+    obj = getattr(node, BOUND_CLASS, lookup_global(node.id, scope))
     if obj is MISSING:
         sort = lookup_global(node.id.rstrip("0123456789"), scope)
         if is_sort_or_enum(sort) and sort.__name__ != node.id:
@@ -239,6 +241,14 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
     """
     reject_exception_object(node, scope)
     match node:
+        case ast.Name() if hasattr(node, BOUND_CLASS):
+            return getattr(node, BOUND_CLASS)
+        case ast.Call(ast.Name("type") as callee, [value], []) if (
+            lookup_qualified(callee, scope) is type
+        ):
+            return _receiver_class(value, scope) or MISSING
+        case ast.Attribute(value, "__class__"):
+            return _receiver_class(value, scope) or MISSING
         case ast.Name(id=name) if name in scope.init_arguments and name not in scope.locals:
             return scope.init_arguments[name]
         case ast.Name(id=name) if scope.is_abstract_state(node):
@@ -254,14 +264,37 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
         case ast.Attribute(value=value, attr=attr) if (
             instance := scope.resolve_instance(value)
         ) is not None:
+            if attr in instance.constants:
+                return _inner_class(instance.cls, attr, scope)
             return instance.arguments.get(attr, MISSING)
+        case ast.Attribute(value, attr) if cls := _receiver_class(value, scope):
+            is_field = attr in dict(
+                getattr(scope.context.named_types[cls.__name__].type, "fields", ())
+            )
+            return MISSING if is_field else _inner_class(cls, attr, scope)
         case ast.Attribute(value=value, attr=attr):
             owner = lookup_qualified(value, scope)
             is_range_part = isinstance(owner, range) and attr in {"start", "stop", "step"}
             has_constants = is_range_part or isinstance(owner, ModuleType)
-            return getattr(owner, attr, MISSING) if has_constants else MISSING
+            return (
+                getattr(owner, attr, MISSING) if has_constants else _inner_class(owner, attr, scope)
+            )
         case _:
             return MISSING
+
+
+def _receiver_class(node: ast.expr, scope: Scope) -> type | None:
+    """Return the class of `node` if it is the `self` of a record: methods are lowered for each."""
+    own = scope.receiver
+    if own is None or getattr(node, "id", None) != own.name or scope.locals[own.name] != own.type:
+        return None
+    return scope.context.classes.get(getattr(own.type, "name", ""))
+
+
+def _inner_class(owner: object, name: str, scope: Scope) -> object:
+    """Return the class that is nested in the class `owner`, or is its constant; else `MISSING`."""
+    value = getattr(owner, name) if has_class_constant(owner, name, scope.context) else None
+    return value if isinstance(value, type) else MISSING
 
 
 def resolve_class_type(node: ast.expr, scope: Scope) -> Type:

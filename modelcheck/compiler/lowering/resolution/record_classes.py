@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import ast
 import sys
-from abc import ABCMeta
+from abc import ABC, ABCMeta
 from collections.abc import Iterator
 from inspect import getattr_static, isabstract, unwrap
 from types import FunctionType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType
-from typing import Final, TypeGuard
+from typing import Final, Generic, TypeGuard
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
-from modelcheck.compiler.lowering.resolution.source_lookup import find_definition
+from modelcheck.compiler.lowering.resolution.source_lookup import class_body
+from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.types import EnumType, RecordType, Type
 from modelcheck.lang.lazy_annotations import raw_annotations
+from modelcheck.lang.order import field_names
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.source.span import Span
 
 SPECIAL_METHODS: Final = frozenset(
@@ -31,20 +33,89 @@ _DISPLAY_METHODS: Final = ("__repr__", "__str__", "__format__")
 
 
 def concrete_classes(cls: type, context: LoweringContext) -> list[type]:
-    """Return the dataclasses whose instances a value annotated with `cls` may be."""
-    found = dict.fromkeys((cls, *_subclasses(cls, context)))
-    return [
-        record
-        for record in found
-        if "__dataclass_fields__" in vars(record) and not isabstract(record)
-    ]
+    """Return the record classes whose instances a value annotated with `cls` may be.
+
+    A hierarchy of dataclasses has all its classes.  Any other has those that the spec constructs:
+    rapid type analysis (Bacon and Sweeney, 1996).  The result is fixed for a round of lowering.
+    """
+    if cls not in context.hierarchies:
+        context.hierarchies[cls] = _possible_classes(cls, context)
+    return context.hierarchies[cls]
 
 
-def is_record_base(cls: type, context: LoweringContext) -> bool:
-    """Return whether `cls` is a user's class, such as an ABC, with only dataclasses below it."""
-    if context.loaded.local_module(cls.__module__) is None:
-        return False
-    return all("__dataclass_fields__" in vars(subclass) for subclass in _subclasses(cls, context))
+def _possible_classes(cls: type, context: LoweringContext) -> list[type]:
+    found = [x for x in dict.fromkeys((cls, *_subclasses(cls, context))) if not isabstract(x)]
+    declared = [*filter(is_decorated, found)]
+    constructed = [record for record in context.inference.constructed if cls in record.__mro__]
+    if others := [record for record in constructed if record not in declared]:
+        # An immutable record can also be an action's argument, which no code constructs.
+        return [*declared, *others] if all(map(is_frozen, constructed)) else constructed
+    guesses = (x for x in found if field_names(x) is not None or is_plain_class(x, context))
+    return declared or [*guesses][:1]
+
+
+def observe_construction(cls: type, context: LoweringContext) -> None:
+    """Record that the spec has instances of `cls`; inference restarts if it assumed otherwise."""
+    inference = context.inference
+    if cls not in inference.constructed and not issubclass(cls, tuple):
+        inference.constructed.append(cls)
+        inference.is_outdated |= any(
+            context.hierarchies[base] != _possible_classes(base, context)
+            for base in cls.__mro__
+            if base in context.hierarchies
+        )
+
+
+def instances_of(cls: object, type_: Type, context: LoweringContext) -> list[Type] | None:
+    """Return the members of a type that derive from `cls`.
+
+    Return `None` unless a class without a decorator inherits here: otherwise the type that `cls`
+    names does not depend on what the spec constructs.
+    """
+    if (
+        not isinstance(cls, type)
+        or type(cls) not in {type, ABCMeta}
+        or context.loaded.local_module(cls.__module__) is None
+    ):
+        return None
+    classes = {
+        x: context.classes.get(x.name, object)
+        for x in union_members(type_)
+        if isinstance(x, RecordType | EnumType)
+    }
+    found = {member: record for member, record in classes.items() if issubclass(record, cls)}
+    inherits = any(
+        not is_decorated(x) and x.__bases__ not in {(object,), (tuple,)}
+        for x in found.values() or [cls]
+    )
+    return [*found] if classes and inherits else None
+
+
+def is_decorated(cls: type) -> bool:
+    """Return whether `cls` is itself a dataclass, and does not merely derive from one."""
+    return "__dataclass_fields__" in vars(cls)
+
+
+def member_error(
+    cls: type, name: str, hint: str, context: LoweringContext, span: Span
+) -> LoweringError:
+    """Build MC203 at the line that defines a member of `cls`, or else at `span`."""
+    for base in cls.__mro__:
+        if (unit := context.loaded.local_module(base.__module__)) is None:
+            continue
+        for statement in class_body(base.__qualname__, unit):
+            match statement:
+                case (
+                    ast.FunctionDef(name=found)
+                    | ast.AnnAssign(ast.Name(found))
+                    | ast.Assign([ast.Name(found)])
+                ) if found == name:
+                    is_method = isinstance(statement, ast.FunctionDef)
+                    span = unit.source.name_span(statement) if is_method else unit.span(statement)
+                    return LoweringError(UnsupportedType(cls.__name__, hint, span=span))
+                case _:
+                    pass
+    return LoweringError(UnsupportedType(cls.__name__, hint, span=span))
 
 
 def _subclasses(cls: type, context: LoweringContext) -> Iterator[type]:
@@ -58,7 +129,7 @@ def _subclasses(cls: type, context: LoweringContext) -> Iterator[type]:
 
 def is_frozen(cls: type) -> bool:
     """Return whether assigning to a field of an instance raises."""
-    options = vars(cls).get("__dataclass_params__")
+    options = getattr(cls, "__dataclass_params__", None)
     return issubclass(cls, tuple) if options is None else options.frozen
 
 
@@ -84,12 +155,12 @@ def find_default_factory(
     cls: type, name: str, context: LoweringContext
 ) -> tuple[ast.expr, UserModule] | None:
     """Return the expression that a field's `default_factory` evaluates, and its source unit."""
-    owner = next((base for base in cls.__mro__ if name in raw_annotations(base)), cls)
+    bases = filter(is_decorated, cls.__mro__)
+    owner = next((base for base in bases if name in raw_annotations(base)), cls)
     module = context.loaded.local_module(owner.__module__)
     if module is None:
         return None
-    definitions = (node for node in module_classes(module.tree) if node.name == owner.__qualname__)
-    for statement in (child for definition in definitions for child in definition.body):
+    for statement in class_body(owner.__qualname__, module):
         match statement:
             case ast.AnnAssign(target=ast.Name(id=target), value=ast.Call(keywords=keywords)) if (
                 target == name
@@ -124,23 +195,25 @@ def is_standard_method(member: object) -> bool:
 
 
 def is_plain_class(cls: object, context: LoweringContext) -> bool:
-    """Return whether `cls` is a user's class with an `__init__`, outside any hierarchy."""
-    return (
-        isinstance(cls, type)
-        and type(cls) is type
-        and cls.__bases__ == (object,)
-        and not type.__subclasses__(cls)
-        and "__dataclass_fields__" not in vars(cls)
-        and isinstance(vars(cls).get("__init__"), FunctionType)
-        and context.loaded.local_module(cls.__module__) is not None
-    )
+    """Return whether `cls` has methods, and it and its bases are the user's and no dataclasses."""
+    if not isinstance(cls, type) or type(cls) not in {type, ABCMeta}:
+        return False
+    bases = _own_bases(cls)
+    if any(is_decorated(x) or context.loaded.local_module(x.__module__) is None for x in bases):
+        return False
+    return any(isinstance(x, FunctionType) for base in bases for x in vars(base).values())
+
+
+def _own_bases(cls: type) -> list[type]:
+    return [base for base in cls.__mro__ if base not in {object, ABC, Generic}]
 
 
 def unsupported_method(cls: type) -> str | None:
     """Return a special method of a plain class that compiled code would not call, if any."""
     special = (
         name
-        for name, member in vars(cls).items()
+        for base in _own_bases(cls)
+        for name, member in vars(base).items()
         if name.startswith("__") and (callable(member) or isinstance(member, classmethod))
     )
     allowed = {*SPECIAL_METHODS, *_DISPLAY_METHODS, "__init__", "__annotate_func__", "__annotate__"}
@@ -156,55 +229,9 @@ def own_display_method(cls: type) -> str | None:
 
 def is_plain_attribute(cls: type, name: str) -> bool:
     """Return whether assigning to `name` on an instance stores the value under that name."""
-    member = vars(cls).get(name)
+    _, member = find_member(name, cls.__mro__) or (None, None)
     if name.startswith("__"):  # mangled
         return False
-    if "__slots__" in vars(cls):
+    if isinstance(member, MemberDescriptorType) or not cls.__dictoffset__:
         return isinstance(member, MemberDescriptorType)
     return not any(hasattr(type(member), hook) for hook in ("__get__", "__set__"))
-
-
-def assigned_fields(cls: type, context: LoweringContext, span: Span) -> dict[str, ast.expr | None]:
-    """Return the attributes that `__init__` assigns, in order, with their annotations.
-
-    Raises: `LoweringError` if its source is missing, or it may leave an attribute unassigned.
-    """
-    unit, definition = find_definition(vars(cls)["__init__"], context, span, cls.__name__)
-    own = next((arg.arg for arg in (*definition.args.posonlyargs, *definition.args.args)), "")
-    nodes = list(ast.walk(definition))
-    annotations = {
-        node.target: node.annotation for node in nodes if isinstance(node, ast.AnnAssign)
-    }
-    stores, certain = _stores(definition, own), _definitely_assigned(definition.body, own)
-    fields: dict[str, ast.expr | None] = {}
-    for target in sorted(stores, key=lambda store: (store.lineno, store.col_offset)):
-        if target.attr not in certain:
-            hint = f"assign `{own}.{target.attr}` at the start of `__init__`"
-            raise LoweringError(UnsupportedType(cls.__name__, hint, span=unit.span(target)))
-        fields[target.attr] = fields.get(target.attr) or annotations.get(target)
-    return fields
-
-
-def _stores(node: ast.AST, own: str) -> list[ast.Attribute]:
-    """Return the assignment targets within `node` that are attributes of the variable `own`."""
-    return [
-        child
-        for child in ast.walk(node)
-        if isinstance(child, ast.Attribute)
-        and isinstance(child.ctx, ast.Store)
-        and getattr(child.value, "id", None) == own
-    ]
-
-
-def _definitely_assigned(body: list[ast.stmt], own: str) -> set[str]:
-    """Return the attributes of `own` that are assigned on every path through a block."""
-    names: set[str] = set()
-    for statement in body:
-        match statement:
-            case ast.Assign() | ast.AnnAssign(value=ast.expr()):
-                names.update(store.attr for store in _stores(statement, own))
-            case ast.If(_, then, otherwise):
-                names |= _definitely_assigned(then, own) & _definitely_assigned(otherwise, own)
-            case _:
-                pass
-    return names

@@ -9,6 +9,7 @@ from types import FunctionType
 from typing import Any, Final, TypeVar
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.declarations.rules import missing_self_error, special_parameter_error
 from modelcheck.loader.errors.classes import SourceNotFound
 from modelcheck.loader.errors.expressions import NotAFunction
@@ -18,6 +19,9 @@ from modelcheck.source.span import Span
 
 GENERATED_DEFINITION: Final = "modelcheck_definition"
 """The attribute in which a function that the front end generates keeps its `def`."""
+
+BOUND_CLASS: Final = "modelcheck_class"
+"""The attribute in which a name such as `cls` keeps the class that it stands for."""
 
 _Definition = TypeVar("_Definition", ast.ClassDef, ast.FunctionDef)
 
@@ -54,16 +58,43 @@ def find_definition(
         if len(lambdas) != 1 or not named or named[0].args is not lambdas[0].args:
             raise LoweringError(NotAFunction(name, span=span))
         return unit, named[0]
-    *owners, function_name = function.__qualname__.split(".")
-    body: list[ast.stmt] = [*module_classes(unit.tree)] if owners else unit.tree.body
-    for owner in owners:
-        cls = _last_definition(body, ast.ClassDef, owner)
-        body = cls.body if cls else []
+    owner, _, function_name = function.__qualname__.rpartition(".")
+    body = class_body(owner, unit) if owner else unit.tree.body
     definition = _last_definition(body, ast.FunctionDef, function_name)
     # Another line means that the name was rebound, so this `def` is not the function's.
     if definition is None or not _starts_at_line(definition, function.__code__.co_firstlineno):
         raise LoweringError(SourceNotFound(name, span=span))
     return unit, definition
+
+
+def class_body(dotted_name: str, unit: UserModule) -> list[ast.stmt]:
+    """Return the statements of a module's class, which may be nested in another."""
+    body: list[ast.stmt] = [*module_classes(unit.tree)]
+    for name in dotted_name.split("."):
+        cls = _last_definition(body, ast.ClassDef, name)
+        body = cls.body if cls else []
+    return body
+
+
+def bind_class(node: ast.Name, cls: type) -> None:
+    """Make a name stand for a class, which its module need not know."""
+    node.id = cls.__name__
+    setattr(node, BOUND_CLASS, cls)
+
+
+def specialised_method(
+    method: FunctionType, cls: type, definition: ast.FunctionDef, context: LoweringContext
+) -> FunctionType:
+    """Return the copy of a method for `cls`, with `definition` and an inferred result."""
+    function = FunctionType(
+        method.__code__, method.__globals__, None, method.__defaults__, method.__closure__
+    )
+    function.__kwdefaults__ = method.__kwdefaults__
+    function.__annotations__ = evaluated_annotations(method, context.loaded) | {"return": Any}
+    function.__qualname__ = f"{cls.__name__}.{method.__name__}"
+    setattr(function, GENERATED_DEFINITION, definition)
+    key = method, cls, ast.unparse(definition.args)
+    return context.specialised_methods.setdefault(key, function)
 
 
 def _last_definition(

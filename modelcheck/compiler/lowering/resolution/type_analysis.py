@@ -18,7 +18,7 @@ from collections.abc import (
 )
 from collections.abc import Set as AbstractSet
 from contextlib import contextmanager
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import MISSING, fields, is_dataclass, replace
 from enum import Enum, Flag
 from functools import reduce
 from inspect import cleandoc
@@ -47,7 +47,7 @@ from modelcheck.compiler.lowering.resolution.annotation_suggestions import (
     suggest_annotation,
     suggest_immutable_type,
 )
-from modelcheck.compiler.lowering.resolution.source_lookup import find_source_unit
+from modelcheck.compiler.lowering.resolution.initialisers import find_initialiser
 from modelcheck.ir import types as ty
 from modelcheck.ir.named_bounds import without_bounds
 from modelcheck.ir.type_relations import (
@@ -131,10 +131,11 @@ def erased_type(
 
 
 def analyse_record_class(cls: type, context: LoweringContext, span: Span) -> ty.RecordType:
-    """Return the IR type of a record class.
+    """Return the IR type of a record class that has instances.
 
     Raises: `LoweringError` if a field has an unsupported type.
     """
+    record_classes.observe_construction(cls, context)
     return _TypeAnalyser(context, span, {}).analyse_record(cls)
 
 
@@ -147,18 +148,16 @@ def analyse_shape(shape: Shape, context: LoweringContext, span: Span) -> ty.Reco
 
 
 def is_record_class(obj: object) -> TypeGuard[type]:
-    """Return whether `obj` is a `NamedTuple` class, or a dataclass that compares by its fields."""
+    """Return whether `obj` is a named tuple class or a dataclass, or derives from one."""
     if not isinstance(obj, type):
         return False
-    if (options := _dataclass_options(obj)) is not None:
-        return options.eq and options.init
-    contents: Mapping[str, object] = vars(cast("type[object]", obj))
-    return tuple in obj.__mro__ and "_fields" in contents
+    return is_dataclass(obj) or (tuple in obj.__mro__ and hasattr(obj, "_fields"))
 
 
 def is_untyped_namedtuple(cls: type) -> bool:
     """Return whether `cls` comes from `collections.namedtuple`, so its field types are inferred."""
-    return "_fields" in vars(cls) and not raw_annotations(cls)
+    bases = cls.__mro__ if issubclass(cls, tuple) else ()
+    return any("_fields" in vars(base) and not raw_annotations(base) for base in bases)
 
 
 def is_inferred_field(cls: type, name: str, context: LoweringContext) -> bool:
@@ -168,7 +167,7 @@ def is_inferred_field(cls: type, name: str, context: LoweringContext) -> bool:
 
 def _dataclass_options(cls: type) -> Any:  # noqa: ANN401  # Python has no public type for it
     """Return the options of a dataclass, or `None` for another class."""
-    return vars(cls).get("__dataclass_params__")
+    return getattr(cls, "__dataclass_params__", None)
 
 
 @frozen
@@ -182,6 +181,9 @@ class _TypeAnalyser:
         return LoweringError(
             typing_errors.UnsupportedType(format_annotation(annotation), hint, span=self.span)
         )
+
+    def _member_error(self, cls: type, name: str, hint: str) -> LoweringError:
+        return record_classes.member_error(cls, name, hint, self.context, self.span)
 
     def analyse(self, annotation: object) -> Type:
         if isinstance(annotation, str | ForwardRef):
@@ -358,10 +360,8 @@ class _TypeAnalyser:
     def _analyse_class(self, cls: type) -> Type:
         if is_typeddict(cls) and (shapes := typed_dict_shapes(cls)):
             return self._make_union([self.analyse_shape(shape) for shape in shapes])
-        if record_classes.is_plain_class(cls, self.context):
-            return self.analyse_record(cls)
-        is_base = not is_dataclass(cls) and record_classes.is_record_base(cls, self.context)
-        if (is_record_class(cls) or is_base) and (
+        is_local = self.context.loaded.local_module(cls.__module__) is not None
+        if (is_record_class(cls) or is_local) and (
             classes := record_classes.concrete_classes(cls, self.context)
         ):
             return self._make_union([self.analyse_record(concrete) for concrete in classes])
@@ -446,8 +446,7 @@ class _TypeAnalyser:
                 if vars(base).get(name, True) is None
             )
             if overridden and not record_classes.is_standard_module(base.__module__):
-                hint = f"it defines `{overridden[0]}`, but compiled records compare field by field"
-                raise self._unsupported(cls, hint)
+                raise self._member_error(cls, overridden[0], _special_method_hint(overridden[0]))
 
     def analyse_field(self, annotation: object, record: type) -> Type | None:
         """Return a record field's type; on error, report it and return `None` to go on."""
@@ -469,7 +468,7 @@ class _TypeAnalyser:
         )
         if declared is None or declared != erase_bounds(declared):  # inference drops bounds
             return declared and self.analyse_field(annotation, record)
-        return self.context.inference.record_fields.setdefault((record, name), declared)
+        return self.context.inference.record_field(record, name, declared)
 
     def _field_annotation_spans(self, record: type) -> dict[str, Span]:
         """Return the spans of a user-defined record's field annotations."""
@@ -488,11 +487,17 @@ class _TypeAnalyser:
             return known
         if record_classes.is_plain_class(cls, self.context):
             return self._analyse_plain_class(cls)
-        if (hint := _unsupported_dataclass_hint(cls)) is not None:
-            raise self._unsupported(cls, hint)
+        if (fault := _unsupported_member(cls)) is not None:
+            raise self._member_error(cls, *fault)
+        if is_dataclass(cls):
+            self._check_post_init(cls)
         analysed: dict[str, Type | None] = {}
         with self._analysing_fields(cls):
-            owners = [base for base in reversed(cls.__mro__) if base is cls or is_dataclass(base)]
+            owners = [
+                base
+                for base in reversed(cls.__mro__)
+                if {"_fields", "__dataclass_fields__"} & vars(base).keys()
+            ]
             hints = {
                 name: annotation
                 for owner in owners
@@ -501,7 +506,7 @@ class _TypeAnalyser:
                 ).items()
             }
             spans = self._field_annotation_spans(cls)
-            for name in vars(cls).get("_fields") or field_names(cls) or ():
+            for name in field_names(cls) or getattr(cls, "_fields", ()):
                 if is_untyped_namedtuple(cls):
                     analysed[name] = self.context.inference.record_fields.get((cls, name), ty.NEVER)
                 else:
@@ -514,8 +519,33 @@ class _TypeAnalyser:
         if (options := _dataclass_options(cls)) is not None:
             holds_objects = any(is_mutable_inside(type_) for _, type_ in field_types)
             mutable = holds_objects or not options.frozen
-            result = replace(result, by_class=True, ordered=options.order, mutable=mutable)
+            result = replace(
+                result,
+                by_class=True,
+                ordered=options.order,
+                mutable=mutable,
+                by_identity=not options.eq,
+            )
         return self._register_type(cls, result)
+
+    def _check_post_init(self, cls: Any) -> None:  # noqa: ANN401  # a dataclass
+        """Check that a new instance has exactly the declared fields."""
+        given = [
+            x.name
+            for x in fields(cls)
+            if x.init or x.default is not MISSING or x.default_factory is not MISSING
+        ]
+        initialiser = find_initialiser(cls, "__post_init__", self.context, self.span, given)
+        assigned, declared = initialiser.fields if initialiser else (), field_names(cls) or ()
+        for name in declared:
+            if name not in given and name not in assigned:
+                raise self._member_error(cls, name, f"give `{name}` a default")
+        for name in assigned:
+            if name not in declared or record_classes.is_frozen(cls):
+                hint = f"declare `{name}` in the class, with its type and `= field(init=False)`"
+                if record_classes.is_frozen(cls):
+                    hint = f"it is frozen, so `{name}` cannot be assigned"
+                raise self._member_error(cls, "__post_init__", hint)
 
     def analyse_shape(self, shape: Shape) -> ty.RecordType:
         shapes = self.context.inference.shapes
@@ -527,20 +557,25 @@ class _TypeAnalyser:
         return self._analyse_mutable_record(shapes.class_of(shape), hints)
 
     def _analyse_plain_class(self, cls: type) -> ty.RecordType:
-        assigned = record_classes.assigned_fields(cls, self.context, self.span)
-        hint = "assign its fields in `__init__`, with names that are no members of the class"
         if (method := record_classes.unsupported_method(cls)) is not None:
-            hint = f"it defines `{method}`"
-        are_plain = all(record_classes.is_plain_attribute(cls, name) for name in assigned)
-        if method or not assigned or not are_plain:
-            raise self._unsupported(cls, hint)
-        namespace = find_source_unit(cls.__module__, self.context, "", self.span).namespace
-        hints = {
-            name: [type_annotations.evaluate_annotation(ast.unparse(node), namespace)]
-            if node
-            else []
-            for name, node in assigned.items()
-        }
+            raise self._member_error(cls, method, _special_method_hint(method))
+        hints: dict[str, list[object]] = {}
+        if (initialiser := find_initialiser(cls, "__init__", self.context, self.span)) is None:
+            return self._analyse_mutable_record(cls, hints)
+        for name, nodes in initialiser.fields.items():
+            if not record_classes.is_plain_attribute(cls, name):
+                hint = f"`{name}` is no plain attribute: store it as `_{name.lstrip('_')}`"
+                raise self._member_error(cls, name if hasattr(cls, name) else "__init__", hint)
+            namespace = initialiser.unit.namespace
+            declared = [
+                type_annotations.evaluate_annotation(ast.unparse(x), namespace) for x in nodes
+            ]
+            hints[name] = declared[:1]
+            is_inherited = initialiser.has_inlined_calls or cls.__bases__ != (object,)
+            # `rewrites.bound_checks` knows which of several methods and classes gives the bounds.
+            self.context.may_need_bound_checks |= is_inherited
+            if is_inherited and any(map(type_annotations.may_have_bounds, declared)):
+                hints[name] = []
         return self._analyse_mutable_record(cls, hints)
 
     def _analyse_mutable_record(
@@ -549,7 +584,6 @@ class _TypeAnalyser:
         """Return a record whose fields have the join of their annotations, or are inferred."""
         if isinstance(known := self._registered_type(cls), ty.RecordType):
             return known
-        inferred = self.context.inference.record_fields
         for declared in hints.values():  # A join and inference both drop bounds.
             is_inexact = len(declared) > 1 or any(map(type_annotations.is_open, declared))
             if is_inexact and any(map(type_annotations.may_have_bounds, declared)):
@@ -558,7 +592,7 @@ class _TypeAnalyser:
             parts = tuple(
                 (name, reduce(assignable_join, map(self.analyse, annotations)))
                 if annotations and not any(map(type_annotations.is_open, annotations))
-                else (name, inferred.setdefault((cls, name), ty.NEVER))
+                else (name, self.context.inference.record_field(cls, name, ty.NEVER))
                 for name, annotations in hints.items()
             )
         is_plain = not issubclass(cls, dict)
@@ -588,23 +622,56 @@ def _mixin_values(cls: type[Enum]) -> tuple[int, ...] | tuple[str, ...] | None:
     return tuple(map(int, members)) if base is int else tuple(map(str.__str__, members))
 
 
-def _unsupported_dataclass_hint(cls: type) -> str | None:
-    """Return a hint if a dataclass is more than a plain record, else `None`."""
+def _unsupported_member(cls: type) -> tuple[str, str] | None:
+    """Return the member, with a hint, that makes a dataclass or named tuple more than a record."""
+    for name in ("__init__", "__new__"):
+        if _is_user_defined(getattr(cls, name)):
+            return name, f"move what `{name}` does to a function that returns a `{cls.__name__}`"
     if not is_dataclass(cls):
-        return None
-    if not is_record_class(cls):
-        return "it has `eq=False` or `init=False`"
-    if _is_user_defined(cls.__init__) or _is_user_defined(cls.__new__):
-        return "it defines `__init__` or `__new__`"
-    if any(record_classes.is_property(cls, field.name) for field in fields(cls)):
-        return "give the property a name that no field has"
-    if hasattr(cls, "__post_init__"):
-        return "move what `__post_init__` does to the places that construct it"
-    if any(not field.init or not field.compare for field in fields(cls)):
-        return "it has a field with `init=False` or `compare=False`"
-    if len(signature_of(cls.__init__).parameters) > 1 + len(fields(cls)):
-        return "it has an `InitVar`"
+        added = {
+            x
+            for base in cls.__mro__
+            if "_fields" not in vars(base)
+            and not record_classes.is_standard_module(base.__module__)
+            for x in vars(base)
+        }
+        hidden = sorted(
+            added & {*getattr(cls, "_fields", ()), "__getitem__", "__contains__", "_replace"}
+        )
+        return (
+            (hidden[0], f"rename `{hidden[0]}`, which hides that of the tuple") if hidden else None
+        )
+    options = _dataclass_options(cls)
+    if not options.init or field_names(cls) is None:
+        return "", "remove `init=False` from its decorator"
+    if not options.eq and (options.frozen or cls.__eq__ is not object.__eq__):
+        return "", "with `eq=False`, it must not be frozen or inherit `==`"
+    if hasattr(cls, "__post_init__") and "__post_init__" not in cls.__init__.__code__.co_names:
+        return "__post_init__", "remove `__post_init__`, which only a `@dataclass` calls"
+    for field in fields(cls):
+        name = field.name
+        if record_classes.is_property(cls, name):
+            return name, f"give the property `{name}` a name that no field has"
+        if not field.compare:
+            return name, f"`{name}` has `compare=False`: remove that, and compare the other fields"
+        is_overridden = (
+            field.default is not MISSING
+            and not hasattr(cls, "__slots__")
+            and getattr(cls, name, None) is not field.default
+        )
+        if not field.init and (options.frozen or is_overridden):
+            return name, f"`{name}` has `init=False`: make it a `@property`"
+    for name in [*signature_of(cls.__init__).parameters][1:]:
+        if name not in (field_names(cls) or ()):
+            return (
+                name,
+                f"`{name}` is an `InitVar`: pass it to a `@classmethod` that calls `cls(...)`",
+            )
     return None
+
+
+def _special_method_hint(name: str) -> str:
+    return f"it defines `{name}`: rename that to `{name.strip('_')}`, and call it by name"
 
 
 def _is_user_defined(method: object) -> bool:

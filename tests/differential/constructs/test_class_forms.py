@@ -1,0 +1,339 @@
+"""Class hierarchies, factories and initialisers mean the same compiled as on the Python tier."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from textwrap import indent
+from typing import Final
+
+import pytest
+from support.engines import explore_native
+from support.ir_verifier import verify_module
+
+from modelcheck.compiler.python_tier.declare import declare
+from modelcheck.compiler.tiers import select_tier
+from modelcheck.engines.options import OptLevel
+from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.runner.drivers.python import Options, explore
+from modelcheck.runner.spec_loading import build_program
+
+pytestmark = pytest.mark.thorough
+
+SOURCE: Final = """\
+from abc import ABC, abstractmethod
+from collections import namedtuple
+from dataclasses import InitVar, dataclass, field, replace
+from enum import StrEnum
+from typing import Generic, Literal, NamedTuple, TypeVar
+from modelcheck import Spec, action, invariant, oneof, require
+
+class Node:
+    LIMIT = 3
+    def __init__(self, start=0):
+        self.level = start % self.LIMIT
+        self.reset()
+    def reset(self):
+        self.seen = set()
+    def turn(self, k):
+        self.level = (self.level + 1) % self.LIMIT
+        self.seen.add(k)
+        return [self.level]
+{}
+class S(Spec):
+    n: int = 0
+{}
+    @action
+    def step(self, k: int):
+        require(k in range(2))
+{}
+    @invariant
+    def is_small(self):
+        return self.n < 50
+"""
+
+# Each case has classes, members of the spec, and the body of its action.
+COMPILED: Final = {
+    "mixed list": """
+class Mute(Node):
+    def __init__(self, start):
+        super().__init__(start=start + 1)
+        self.lies = start
+    def turn(self, k: int):
+        self.lies = 1 - self.lies
+        return []
+class Unused(Node):
+    def __eq__(self, other): return True
+--
+nodes: list[Node] = [Node(), Mute(1)]
+--
+node = self.nodes[k]
+sent = node.turn(k)
+self.n = sum(sent) + isinstance(node, Node) + isinstance(node, Unused)
+if isinstance(node, Mute):
+    self.n += node.lies
+    node.level = 0
+""",
+    "class constant of the spec": """
+class Narrow(Node):
+    LIMIT = 2
+    def restart(self):
+        return type(self)(self.level + 1)
+--
+node_class = Narrow
+def __init__(self):
+    self.nodes = {i: self.node_class(i + 1) for i in range(2)}
+--
+self.nodes[k].turn(k)
+self.nodes[0] = self.nodes[k].restart()
+""",
+    "diamond": """
+class Left(Node):
+    def __init__(self):
+        super().__init__()
+        self.level *= 2
+class Right(Node):
+    def __init__(self):
+        Node.__init__(self, 1)
+    def turn(self, k):
+        return Node.turn(self, k + self.level)
+class Both(Left, Right): ...
+--
+a = Both()
+b = Left()
+def poke(self, node: Node):
+    node.turn(0)
+--
+if k:
+    self.poke(self.a)
+else:
+    self.poke(self.b)
+self.n = self.a.level if len(self.a.seen) < 2 else 0
+""",
+    "state pattern": """
+class Role(ABC):
+    @abstractmethod
+    def after(self, k) -> "Role": ...
+class Idle(Role):
+    def after(self, k) -> Role:
+        return Busy(k)
+class Busy(Role):
+    def __init__(self, k):
+        super().__init__()
+        self.k = k
+    def after(self, k) -> Role:
+        return Idle() if k else Busy(2)
+--
+role: Role = Idle()
+--
+self.role = self.role.after(k)
+""",
+    "undecorated subclasses": """
+@dataclass(frozen=True)
+class Job:
+    size: int
+    def cost(self): return self.size
+class Big(Job):
+    def cost(self): return 2 + super().cost()
+class Pair(namedtuple("Pair", "a b")):
+    def total(self): return self.a + self.b
+@dataclass
+class Box:
+    items: set[int] = field(default_factory=set)
+    def put(self, k): self.items.add(k)
+class Leaky(Box):
+    def put(self, k): self.items = {k}
+--
+jobs: set[Job] = {Job(0)}
+box: Box = Leaky()
+pair = Pair(0, 0)
+--
+self.jobs.add(Big(k))
+self.box.put(k)
+self.pair = self.pair._replace(a=k)
+job = oneof(self.jobs)
+self.n = job.cost() + self.pair.total()
+""",
+    "factories and nested classes": """
+class Wire:
+    @dataclass(frozen=True)
+    class Ack:
+        tag: int
+class Made(Node):
+    @classmethod
+    def full(cls) -> "Made": return cls(cls.less(cls.LIMIT))
+    @staticmethod
+    def less(k): return k - 1
+class Wide(Made):
+    LIMIT = 5
+--
+nodes = [Made.full(), Wide.full()]
+ack: Wire.Ack | None = None
+--
+self.nodes[k].turn(0)
+self.ack = Wire.Ack(self.nodes[k].less(k))
+self.n = self.nodes[k].full().level
+""",
+    "post-init": """
+@dataclass(eq=False)
+class Flow:
+    size: int
+    left: int = field(init=False)
+    marks: dict[int, int] = field(default_factory=dict)
+    def __post_init__(self):
+        self.size += 1
+        self.left = self.size
+        for i in range(2):
+            self.marks[i] = 0
+--
+flows: list[Flow] = [Flow(i) for i in range(2)]
+--
+flow = self.flows[k]
+flow.left = (flow.left + 1) % flow.size
+flow.marks[flow.left] = 1
+""",
+    "failing validation": """
+@dataclass(frozen=True)
+class Size:
+    k: int
+    def __post_init__(self):
+        assert self.k < 3
+--
+size: Size = Size(0)
+--
+self.size = Size(self.size.k + k)
+""",
+    "inherited bound": """
+class Base:
+    def __init__(self):
+        self.x: Literal[0, 1] = 0
+class Sub(Base): ...
+--
+sub: Base = Sub()
+--
+self.sub.x = (self.sub.x + k) % 3
+""",
+}
+
+# By a part of the help.  `«a→b»` is the rewrite, and `#!` marks the line of the note.
+REWRITES: Final = {
+    "rename that to `setitem`": """
+class Sub(Node):
+    def «__setitem__→setitem»(self, k, v): self.turn(k + v)  #!
+--
+node = Sub()
+--
+self.node«[k] = 1→.setitem(k, 1)»
+""",
+    "write out what that returns": """
+class Sub(Node):
+    def __init__(self):
+        super().__init__()
+        self.next = «self.after()→self.level + 1»  #!
+    def after(self): return self.level + 1
+--
+node = Sub()
+--
+self.node.turn(self.node.next)
+""",
+    "name each argument": """
+class Sub(Node):
+    def __init__(self, «*args→start»):
+        super().__init__(«*args→start»)  #!
+--
+node = Sub(1)
+--
+self.node.turn(k)
+""",
+    "rename `set`": """
+class Sub(Node):
+    def __init__(self, «set→start»):
+        self.level = «set→start»
+        self.reset()  #!
+--
+node = Sub(1)
+--
+self.node.turn(k)
+""",
+    "assign `self.x` in `Box.__init__`": """
+class Box:
+    x = 0
+    def __init__(self): self.y = «→self.x = »0
+--
+box = Box()
+--
+self.box.x = k + 1  #!
+""",
+    "declare `b`": """
+@dataclass
+class Box:
+    a: int
+    «→b: int = field(init=False)»
+    def __post_init__(self): self.b = self.a + 1  #!
+--
+--
+self.n = Box(k).b
+""",
+    "with every argument": """
+@dataclass
+class Box:
+    a: int
+    def __post_init__(self): self.a += 1
+--
+--
+self.n = «replace(Box(0), →Box(»a=k).a  #!
+""",
+    "to a function that returns a `Sub`": """
+@dataclass
+class Box:
+    a: int
+class Sub(Box):
+    «def __init__(self, k): super().__init__(k + 1)→pass»  #!
+«→def make(k): return Sub(k + 1)»
+--
+--
+self.n = «Sub→make»(k).a
+""",
+}
+
+
+def load(case: str, path: Path) -> LoadedFile:
+    classes, members, body = case.split("--\n")
+    text = SOURCE.format(classes, indent(members, " " * 4), indent(body, " " * 8))
+    path.write_text(text, encoding="utf-8")
+    return load_spec_file(path, {})
+
+
+def summary(result):
+    failed = {x.name for x in result.properties if type(x.verdict).__name__ == "Violated"}
+    return result.statistics.distinct, failed
+
+
+def on_python_tier(file: LoadedFile):
+    return summary(explore(build_program(declare(file, "S")), Options(keep_going=True)))
+
+
+def compiled(file: LoadedFile):
+    spec, options = select_tier(file, "S"), Options(keep_going=True)
+    assert not spec.reasons, [(x.span.line, x.message, x.help) for x in spec.reasons]
+    verify_module(spec.module)
+    program = build_program(spec)
+    native = summary(explore_native(program, options, 1, (OptLevel.NONE,)))
+    assert summary(explore(program, options)) == native
+    return native
+
+
+@pytest.mark.parametrize("name", COMPILED)
+def test_compiled_classes_agree_with_the_python_tier(name: str, tmp_path: Path) -> None:
+    file = load(COMPILED[name], tmp_path / "spec.py")
+    assert compiled(file) == on_python_tier(file)
+
+
+@pytest.mark.parametrize("hint", REWRITES)
+def test_a_note_names_the_member_and_a_rewrite_that_compiles(hint: str, tmp_path: Path) -> None:
+    before, after = (re.sub(r"«(.*?)→(.*?)»", side, REWRITES[hint]) for side in (r"\1", r"\2"))
+    file = load(before, path := tmp_path / "before.py")
+    lines = path.read_text("utf-8").splitlines()
+    notes = select_tier(file, "S").reasons
+    assert any(hint in (x.help or "") and "#!" in lines[x.span.line - 1] for x in notes), notes
+    assert on_python_tier(file) == compiled(load(after, tmp_path / "after.py"))
