@@ -24,6 +24,7 @@ from modelcheck.compiler.lowering.core.inference import (
     Inference,
     find_dict_shapes,
 )
+from modelcheck.compiler.lowering.core.type_errors import without_unknown_types
 from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
 from modelcheck.compiler.lowering.declarations import unused
 from modelcheck.compiler.lowering.expression_visitor import lower_expression
@@ -108,7 +109,7 @@ def lower(
         attempts.reverse()  # on a tie, report what remains once dicts are records
     best, cause = min(attempts, key=lambda attempt: len(attempt[0].diagnostics))
     if isinstance(cause, _PartlyLoweredError) and not any(x.rejects for x in best.diagnostics):
-        raise SpecError(*best.diagnostics, *cause.later())
+        raise SpecError(*without_unknown_types(best.diagnostics), *cause.later())
     raise best
 
 

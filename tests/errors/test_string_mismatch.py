@@ -18,14 +18,14 @@ class S(Spec):
 
     @action
     def go(self):
-        self.path = f"{self.name}.parquet" if self.path is None else self.name
+        self.path = f"{self.name}.parquet" if self.path is None else f"{self.path}.old"
 """
 
 
 def test_a_built_string_is_not_called_a_plain_one(tmp_path, capsys):
     (path := tmp_path / "spec.py").write_text(SPEC, "utf-8")
     run(["bmc", str(path)])
-    assert "expected str | None, found str (built at run time)" in capsys.readouterr().err
+    assert "expected a string that is known in advance, found one" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("compared", [False, True])

@@ -188,10 +188,12 @@ class NeedsAnnotation(Rewritable):
 
     code = "MC218"
     message_template = "cannot infer the element type of this {what}"
-    help_template = "annotate the variable, as in `{example}`"
+    help_template = "give it a full type, as in `{example}`"
 
     what: str
     example: str
+    is_derived: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the value comes from another variable whose type is unknown."""
 
 
 class WrongArguments(LikelyMistake):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Final
 
@@ -26,6 +26,8 @@ from modelcheck.loader.errors import typing
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
+_UNKNOWN: Final = "?"
+"""How a diagnostic shows a type that is not inferred."""
 _BUILTIN_CLASSES: Final[Mapping[str, type]] = {
     cls.__name__: cls for cls in (bool, Counter, deque, dict, frozenset, int, list, set, str)
 }
@@ -39,7 +41,8 @@ def format_type(type_: Type) -> str:
         case ty.TupleType(items=items):
             return f"({', '.join(format_type(item) for item in items)})"
         case _:
-            return ty.show_type(type_ if sorts_in(type_) else erase_bounds(type_))
+            text = ty.show_type(type_ if sorts_in(type_) else erase_bounds(type_))
+            return re.sub(rf"\b{ty.show_type(ty.NEVER)}\b", _UNKNOWN, text)
 
 
 def format_type_with_article(type_: Type) -> str:
@@ -49,7 +52,7 @@ def format_type_with_article(type_: Type) -> str:
 
 def collection_name(type_: Type) -> str:
     """Return a collection type's name without its element type: `set`, `Counter`."""
-    return ty.show_type(type_).split("[")[0]
+    return _UNKNOWN if type_ == ty.NEVER else ty.show_type(type_).split("[")[0]
 
 
 def _string_note(type_: Type, other: Type) -> str:
@@ -60,9 +63,12 @@ def _string_note(type_: Type, other: Type) -> str:
 
 
 def type_mismatch_error(expected: Type, actual: Type, span: Span) -> typing.TypeMismatch:
+    if _string_note(actual, expected):
+        found = "one that is built from too many possible values"
+        return typing.TypeMismatch("a string that is known in advance", found, "", span=span)
     return typing.TypeMismatch(
         format_type(expected) + _string_note(expected, actual),
-        format_type(actual) + _string_note(actual, expected),
+        format_type(actual),
         _mismatch_hint(expected, actual),
         span=span,
         is_mistake=_is_wrong_type(expected, actual),
@@ -104,11 +110,25 @@ def missing_annotation_error(type_: Type, name: str | None, span: Span) -> typin
     """
     parts = (x for x in nested_types(type_) if x != ty.NEVER and is_partial_type(x))
     what = collection_name(min(parts, key=lambda x: len(format_type(x)), default=ty.NEVER))
-    hole = ty.show_type(ty.NEVER)
-    text = format_type(type_).replace(f"[{hole}, {hole}]", "[Key, Value]")
-    example = f"{name}: " + re.sub(rf"\b{hole}\b", "Type", text)
-    what = "variable" if what == hole else what
+    text = format_type(type_).replace(f"[{_UNKNOWN}, {_UNKNOWN}]", "[Key, Value]")
+    example = f"{name}: " + re.sub(r", maxlen=\d+", "", text).replace(_UNKNOWN, "Type")
+    what = "variable" if what == _UNKNOWN else what
     return typing.NeedsAnnotation(what, example, span=span, keeps_meaning=name is not None)
+
+
+def without_unknown_types(diagnostics: Sequence[Diagnostic]) -> Sequence[Diagnostic]:
+    """Drop the diagnostics that only follow from a type that is not inferred.
+
+    Any other obstacle may have hidden the store that gives the type.  Without one, the cause is the
+    declaration of the empty collection.
+    """
+    unknown = [x for x in diagnostics if isinstance(x, typing.NeedsAnnotation)]
+    if not unknown:
+        return diagnostics
+    others = [
+        x for x in diagnostics if x not in unknown and (x.rejects or _UNKNOWN not in x.message)
+    ]
+    return others or [x for x in unknown if not x.is_derived] or unknown
 
 
 def element_by_index_error(type_: ty.SortType | ty.EnumType, span: Span) -> typing.ElementByNumber:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch, type_errors, unions
@@ -258,6 +259,9 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
     type_name = type_errors.format_type(operand.type)
     is_mistake = type_errors.lacks_attribute(operand.type, node.attr, scope.context.classes)
     span = scope.attribute_span(node)
+    if _record_field_type(operand.type, node.attr) == ty.NEVER and not frame_label(type_name):
+        unknown = type_errors.missing_annotation_error(ty.NEVER, None, span)
+        raise LoweringError(replace(unknown, is_derived=True))
     raise LoweringError(
         UnknownAttribute(type_name, node.attr, hint, span=span, is_mistake=is_mistake)
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import MISSING, fields, is_dataclass, replace
 from typing import Any, cast
 
@@ -14,7 +14,7 @@ from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringE
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
-from modelcheck.compiler.lowering.core.type_errors import format_type
+from modelcheck.compiler.lowering.core.type_errors import format_type, missing_annotation_error
 from modelcheck.compiler.lowering.core.unions import narrow_checked, split_union
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
@@ -28,9 +28,11 @@ from modelcheck.ir.type_relations import (
     union_members,
 )
 from modelcheck.ir.types import NEVER, NONE, RecordType, Type, is_dict_record, is_mutable
+from modelcheck.ir.values import frame_label
 from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.loader.errors.expressions import UnsupportedCall
-from modelcheck.loader.errors.typing import UnsupportedType, WrongArguments
+from modelcheck.loader.errors.typing import NeedsAnnotation, UnsupportedType, WrongArguments
+from modelcheck.loader.syntax.traversal import module_classes
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 
@@ -150,6 +152,10 @@ def check_inferred_fields(context: LoweringContext, span: Span) -> None:
     for name, declaration in context.named_types.items():
         record = declaration.type
         if isinstance(record, RecordType) and any(is_partial_type(t) for _, t in record.fields):
+            if notes := [*_open_attributes(record, context)]:
+                for note in notes:
+                    context.report(note)
+                continue
             hint = f"annotate its fields in `class {name}(typing.NamedTuple):` (`import typing`)"
             if raw_annotations(context.classes[name]):
                 hint = "complete the annotations of its fields, as in `list[int]`"
@@ -158,6 +164,26 @@ def check_inferred_fields(context: LoweringContext, span: Span) -> None:
             elif is_dict_record(record):
                 hint = "declare its keys in a `typing.TypedDict` (`import typing`)"
             context.report(UnsupportedType(format_type(record), hint, span=span))
+
+
+def _open_attributes(record: RecordType, context: LoweringContext) -> Iterator[NeedsAnnotation]:
+    """Yield a diagnostic at the first declaration of each attribute whose type is open."""
+    pending = {name: type_ for name, type_ in record.fields if is_partial_type(type_)}
+    for cls in () if frame_label(record.name) else reversed(context.classes[record.name].__mro__):
+        if (module := context.loaded.local_module(cls.__module__)) is None:
+            continue
+        definitions = (x for x in module_classes(module.tree) if x.name == cls.__name__)
+        for node in (child for definition in definitions for child in ast.walk(definition)):
+            match node:
+                case (
+                    ast.Assign([ast.Attribute(attr=name) as target], place)
+                    | ast.AnnAssign(ast.Attribute(attr=name) as target, _, ast.expr() as place)
+                    | ast.AnnAssign(ast.Name(name) as target, place)
+                ) if name in pending:
+                    span = module.source.span(place)
+                    yield missing_annotation_error(pending.pop(name), ast.unparse(target), span)
+                case _:
+                    pass
 
 
 def _field_defaults(cls: type) -> Mapping[str, object]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
+from dataclasses import replace
 
 from modelcheck.compiler.lowering.calls import call_expressions, helper_calls, method_calls
 from modelcheck.compiler.lowering.core import dispatch, type_errors
@@ -26,9 +27,11 @@ from modelcheck.ir import type_relations
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, If, LocalPlace, Place, Stmt, root_place
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import Type
 from modelcheck.loader.declarations.annotations import evaluate_annotation, is_open, may_have_bounds
 from modelcheck.loader.errors.expressions import InvalidAssignmentTarget, UnpackMismatch
+from modelcheck.loader.errors.typing import NeedsAnnotation
 from modelcheck.loader.syntax.leading_guards import names_in
 from modelcheck.passes.expr_properties import may_choose, strip_narrowing
 
@@ -69,10 +72,17 @@ def _save(value: Expr, statements: list[Stmt], scope: Scope, name: str | None = 
     reject_iterator(value)
     type_ = type_relations.erase_bounds(value.type)
     if ty.is_mutable(type_) and type_relations.is_partial_type(type_):
-        raise LoweringError(type_errors.missing_annotation_error(type_, name, value.span))
+        raise LoweringError(_unknown_type_error(type_, name, value))
     store, saved = lvalues.store_temporary("taken", value, scope)
     statements.append(store)
     return saved
+
+
+def _unknown_type_error(type_: Type, name: str | None, value: Expr) -> NeedsAnnotation:
+    reads = (x for x in walk(value) if isinstance(x, ex.Local | ex.FieldRead | ex.Attribute))
+    is_derived = any(type_relations.is_partial_type(read.type) for read in reads)
+    error = type_errors.missing_annotation_error(type_, name, value.span)
+    return replace(error, is_derived=is_derived)
 
 
 def _lower_single_assignment(
@@ -150,7 +160,7 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         raise LoweringError(undefined_local_error(name, scope, span))
     if type_relations.is_partial_type(declared):
         scope.facts.types.setdefault(name, declared)
-        scope.report(type_errors.missing_annotation_error(declared, name, value.span))
+        scope.report(_unknown_type_error(declared, name, value))
     scope.declare(name, declared)
     return LocalPlace(name, declared, span=span)
 
