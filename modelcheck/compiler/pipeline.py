@@ -298,16 +298,19 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         is_precise=context.inference.extensions >= Extensions.OBJECTS,
     )
     violations = check(with_all_claim_bodies(module))
-    if _has_aliases(violations):
+    original = module
+    for by_keys in (False, True):
+        if not _has_aliases(violations):
+            break
+        if by_keys and not context.inference.needs_extensions(Extensions.OBJECTS):
+            break
         # Imported here to keep start-up fast.
         from modelcheck.compiler.references.propagation import resolve_references
 
-        resolved = resolve_references(module)
+        resolved = resolve_references(original, by_keys=by_keys)
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved
             violations = check(with_all_claim_bodies(module))
-    if _has_aliases(violations):
-        context.inference.needs_extensions(Extensions.OBJECTS)
     others = tuple(error for error in violations if not isinstance(error, ORDER_DIAGNOSTICS))
     has_association_lists = context.has_ordered_dicts and not others
     if has_association_lists:

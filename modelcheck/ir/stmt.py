@@ -163,3 +163,5 @@ class Function(Located):
     body: tuple[Stmt, ...]
     result: Type | None
     doc: str = field(default="", kw_only=True, compare=False)
+    follows_lists: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the analysis of its effects follows objects through temporary lists."""

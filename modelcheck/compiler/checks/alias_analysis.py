@@ -48,6 +48,7 @@ from modelcheck.compiler.checks.points_to import (
 from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
+    has_same_root,
     may_overlap,
     selected_field,
     selector_name,
@@ -55,12 +56,14 @@ from modelcheck.compiler.lowering.core.access_paths import (
     steps,
     writes,
 )
+from modelcheck.compiler.lowering.core.effects import is_identity_test
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import BagType
 from modelcheck.loader.errors import checks
+from modelcheck.loader.errors.expressions import IdentityTest
 from modelcheck.passes.effects import may_recurse
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.diagnostic import Diagnostic
@@ -100,6 +103,7 @@ class PointsTo:
 AliasState: TypeAlias = Mapping[Root, PointsTo]
 
 ALIAS_DIAGNOSTICS = (
+    IdentityTest,
     checks.ChangedWhileIterated,
     checks.SharedEntries,
     checks.SharedFields,
@@ -464,6 +468,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         """
         if call.function.name == DEEP_COPY:
             self._require_unshared_parts(arguments[0], call.span)
+        if is_identity_test(call):
+            self._check_identity_test(call, *arguments[:2])
         outer = self.frame
         self.frame = (*outer, id(call))
         names = (self._local_root(parameter.name) for parameter in call.function.parameters)
@@ -518,6 +524,17 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             has_namesake = any(callee.name == function.name for callee in callees)
             self.is_recursive[id(function)] = has_namesake and may_recurse(function)
         return self.is_recursive[id(function)]
+
+    def _check_identity_test(self, test: Call, *shapes: Shape) -> None:
+        """Check that the operands of `is` are one object only if they are in one place."""
+        first, second, *answer = map(as_place, test.arguments)
+        left, right = (shape.get((), Level()) for shape in shapes)
+        objects = left.objects | right.objects
+        self._record_mutation(objects, test.span)  # so no step may leave them shared
+        is_shared = left.repeated or right.repeated or _read_only_roots(objects)
+        is_one_tree = first and second and has_same_root(first, second)
+        if not answer or is_shared or (left.objects & right.objects and not is_one_tree):
+            self.diagnostics.append(IdentityTest(span=test.span))
 
     def _require_unshared_parts(self, shape: Shape, span: Span) -> None:
         """Treat the operand of a deep copy as mutated: CPython's copy would keep any sharing."""

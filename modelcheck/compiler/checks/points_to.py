@@ -26,6 +26,9 @@ from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import uses_any_local
 from modelcheck.source.frozen import frozen
 
+DISTINCT_KEY: Final = "the distinct key"
+"""The variable of a generated comprehension that reads no place twice."""
+
 
 @frozen
 class ShapeEnv:
@@ -256,6 +259,8 @@ def _merge_iterations(
 def has_distinct_objects(element: Expr, generators: tuple[ex.Generator, ...]) -> bool:
     """Return whether a comprehension, which may be a sort by key, takes no object twice."""
     match generators:
+        case (ex.Generator((name,)),) if name.startswith(DISTINCT_KEY):
+            return True
         case (
             ex.Generator((key,), False, ex.Sorted(ex.SetComprehension()) | ex.ListLiteral((_,))),
             ex.Generator(_, _, items, (ex.Compare(ex.Relation.EQ, rank, ex.Local(name)),)) as inner,

@@ -13,7 +13,11 @@ from dataclasses import replace
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.lowering.core.access_paths import writes
-from modelcheck.compiler.lowering.core.effects import is_mutable_inside, may_return_alias
+from modelcheck.compiler.lowering.core.effects import (
+    is_mutable_inside,
+    may_mutate,
+    may_return_alias,
+)
 from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, Literal, Local
@@ -111,6 +115,7 @@ def writes_in_expressions(module: Typed) -> bool:
     statements = {id(node.call) for node in nodes if isinstance(node, st.CallStmt)}
     return any(
         isinstance(st.root_place(write.place), st.FieldPlace)
+        or (node.function.follows_lists and may_mutate(node.function))
         for node in nodes
         if isinstance(node, Call) and id(node) not in statements
         for write in writes(node.function.body)

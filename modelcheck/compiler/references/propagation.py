@@ -8,6 +8,8 @@ Every rewrite preserves the meaning under CPython's reference semantics, and non
 local whose place is unknown stays as it is.  The alias analysis then decides whether value
 semantics gives the same result.  Where paths disagree on a local's place, the code after the join
 is duplicated into them (tail duplication).
+
+The second attempt, `_KeyPropagator`, also follows temporary lists, and compares keys at run time.
 """
 
 from __future__ import annotations
@@ -18,11 +20,11 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Final, TypeAlias, TypeVar, cast
 
-from modelcheck.compiler.lowering.core import access_paths
+from modelcheck.compiler.lowering.core import access_paths, builders, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
-from modelcheck.compiler.references import selection, variables
+from modelcheck.compiler.references import identity, key_lists, selection, variables
 from modelcheck.compiler.references.inlining import Body, inline_call
-from modelcheck.compiler.rewrites.function_map import map_functions
+from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
@@ -30,7 +32,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, expand_statements, is_expr, replace_children, walk
 from modelcheck.ir.type_relations import is_assignable, is_consistent, union_members
-from modelcheck.ir.types import BOOL, NONE, IntType, Type, is_mutable
+from modelcheck.ir.types import BOOL, NONE, IntType, ListKind, ListType, Type, is_mutable
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.simplify import FALSE, TRUE, simplify_root
 from modelcheck.source.frozen import frozen
@@ -39,6 +41,9 @@ _N = TypeVar("_N", bound=Node)
 
 _MAX_DUPLICATIONS: Final = 64
 """The most tail duplications in one function, which bounds its growth."""
+
+_FORGOTTEN: Final = ex.Literal(None, NONE)
+"""Assigned to a reference that is bound again before its next use; it emits nothing."""
 
 
 class _Fact(Enum):
@@ -65,7 +70,30 @@ class _Reference:
     local: st.LocalPlace
 
 
-Env: TypeAlias = Mapping[str, _Reference | _Fact]
+@frozen
+class _Listed:
+    """A local is a temporary list of `items`, whose keys are in another local."""
+
+    items: key_lists.KeyList
+    local: st.LocalPlace
+    has_escaped: bool = False
+    """Whether the list itself may have an alias."""
+
+    def may_be_changed_by(self, write: st.Assign) -> bool:
+        containers = access_paths.steps(write.place)[: None if write.in_place else -1]
+        may_be_alias = any(is_consistent(last.type, self.local.type) for last in containers[-1:])
+        return access_paths.has_same_root(write.place, self.local) or (
+            self.has_escaped and may_be_alias
+        )
+
+    def refresh(self) -> Body:
+        """Return what gives the local the current values, unless that would cut off an alias."""
+        binding = st.Assign(self.local, self.items.view(), span=self.local.span)
+        return () if self.has_escaped else (binding,)
+
+
+_Known: TypeAlias = _Reference | _Listed | _Fact
+Env: TypeAlias = Mapping[str, _Known]
 
 
 @dataclass
@@ -74,12 +102,22 @@ class _LoopExits:
     continues: list[Env] = field(default_factory=list[Env])
 
 
-def resolve_references(module: Typed) -> Typed:
+def resolve_references(module: Typed, *, by_keys: bool = False) -> Typed:
     """Return a module with the same meaning in CPython, and as few aliases as possible."""
-    return map_functions(module, _propagate)
+    return map_functions(module, _propagate_keys if by_keys else _propagate)
 
 
-def _propagate(function: st.Function) -> st.Function:
+def _propagate_keys(function: st.Function) -> st.Function:
+    propagator = _KeyPropagator(function)
+    function = _propagate(function, propagator)
+    views = [
+        x for x in access_paths.writes(function.body) if (x.place, x.value) in propagator.views
+    ]
+    function = replace(function, body=_without_dead_copies(function.body, views))
+    return map_body(function, lambda node: identity.resolve_identity_tests(node, propagator.names))
+
+
+def _propagate(function: st.Function, propagator: _Propagator | None = None) -> st.Function:
     """Return `function` with its aliases replaced by places, where those are known."""
     assigns_field = any(
         isinstance(write.place, st.FieldPlace) for write in access_paths.writes(function.body)
@@ -87,7 +125,7 @@ def _propagate(function: st.Function) -> st.Function:
     if not assigns_field and not _mutates(function.body):
         return function
     tail = (st.Return(None, span=function.span),) if function.result is None else ()
-    propagator = _Propagator(function)
+    propagator = propagator or _Propagator(function)
     body, _ = propagator.block(function.body, {}, tail)
     return replace(function, body=_without_dead_copies(body, propagator.copies))
 
@@ -103,8 +141,10 @@ def _without_dead_copies(body: Body, copies: list[st.Assign]) -> Body:
 
 
 def _mutates(body: Body) -> bool:
+    """Return whether the statements can tell an object from a copy."""
     return any(
         isinstance(node, st.CallStmt)
+        or effects.is_identity_test(node)
         or (isinstance(node, st.Assign) and (node.in_place or isinstance(node.place, st.KeyPlace)))
         for node in walk(*body)
     )
@@ -312,12 +352,215 @@ class _Propagator:
                 break
             head = kept
         breaks, self.exits = self.exits.breaks, outer
-        refreshed = [
+        refreshed: list[Stmt] = [
             _refresh(fact)
             for name, fact in env.items()
             if name not in head and isinstance(fact, _Reference)
         ]
+        for name, fact in env.items():
+            if name not in head and isinstance(fact, _Listed):
+                refreshed += fact.refresh()
         return (*refreshed, replace(loop, body=body)), _join([head, *breaks])
+
+
+class _KeyPropagator(_Propagator):
+    def __init__(self, function: st.Function) -> None:
+        super().__init__(function)
+        self.views: list[tuple[st.Place, Expr]] = []
+        """The temporary lists, each with the view that rebuilds it and cannot raise."""
+
+    def _expand(self, statement: Stmt, rest: Body, env: Env, tail: Body | None) -> Body | None:
+        expansion = self._hoist_call(statement)
+        if not expansion and isinstance(statement, st.Assign):
+            write = _substitute_assignment(statement, env)
+            live = variables.local_names(rest if tail is None else tail)
+            held = [x for name, x in env.items() if name in live and isinstance(x, _Reference)]
+            expansion = next(filter(None, (self._split_on_keys(write, x) for x in held)), None)
+            if isinstance(write.place, st.LocalPlace) and not write.in_place:
+                expansion = key_lists.select_by_key(write, self.names)
+                source = access_paths.as_place(write.value)
+                if source and any(_may_be_same(source, fact.place) for fact in held):
+                    return None  # not a move yet: a removal that follows is split first
+        return expansion or super()._expand(statement, rest, env, tail)
+
+    def _hoist_call(self, statement: Stmt) -> Body | None:
+        """Give a call that lists objects a statement of its own, in which it can be inlined."""
+        if not isinstance(statement, st.For | st.Assign):
+            return None
+        value = statement.iterable if isinstance(statement, st.For) else statement.value
+        call = key_lists.leading_call(value)
+        if call is None or (call is value and isinstance(statement, st.Assign)):
+            return None
+        # `min` and `sorted` repeat their operand, but two calls in the source must remain two.
+        is_repeated = any(node == call and node.span != call.span for node in walk(value))
+        if is_repeated or variables.bound_names(value) & variables.local_names([call]):
+            return None
+        out: list[Stmt] = []
+        rewritten = variables.replace_nodes(value, {call: self.names.save(call, "items", out)})
+        return (*out, replace_children(statement, lambda x: rewritten if x is value else x))
+
+    def _split_on_keys(self, write: st.Assign, held: _Reference) -> Body | None:
+        """Return `write`, with a test of whether it takes the object of `held` out of its place."""
+        place, out = held.place, list[Stmt]()
+        if not isinstance(place, st.KeyPlace) or not access_paths.may_rebind(write, place):
+            return None
+        if may_choose(write) or self.duplications >= _MAX_DUPLICATIONS:
+            return None
+        forget = st.Assign(held.local, _FORGOTTEN)
+        index = identity.position(place, place.key)
+        match write.value:
+            case _ if not write.in_place:
+                target = write.place
+            case ex.Removed(_, key) | ex.Conditional(ex.Membership(), ex.Removed(_, key)):
+                target = st.KeyPlace(write.place, key, place.type, span=write.span)
+            case ex.Concat(items) if items == access_paths.read_place(place.base) and (
+                access_paths.is_same_place(write.place, place.base)
+            ):  # an append, which changes only what a negative index means
+                place = replace(place, key=self.names.save(index, "key", out))
+                return (*out, forget, write, _refresh(replace(held, place=place)))
+            case _:
+                return None
+        if not _may_be_same(place, target):
+            return None
+        self.duplications += 1
+        if not write.in_place:
+            write = replace(write, value=self.names.save(write.value, "new", out))
+        saved = cast("st.KeyPlace", self._capture_keys(target, out))
+        pairs = zip(*map(access_paths.key_places, (target, saved)), strict=True)
+        value = variables.replace_nodes(write.value, {old.key: new.key for old, new in pairs})
+        write = replace(write, place=saved.base if write.in_place else saved, value=value)
+        is_same = identity.same_place_test(place, saved)
+        if write.in_place and index is not place.key:  # the later items of a list move up
+            is_later = builders.compare(index, ">", identity.position(place, saved.key))
+            is_moved = ex.And((identity.same_place_test(place.base, saved.base), is_later))
+            index = builders.arith(index, "-", builders.as_int(is_moved))
+            place = replace(place, key=self.names.save(index, "key", out))
+        taken = (forget, _refresh(replace(held, place=saved)), write)
+        kept = (forget, write, _refresh(replace(held, place=place)))
+        return (*out, st.If(is_same, taken, kept, span=write.span))
+
+    def _simple(self, statement: Stmt, env: Env, out: list[Stmt]) -> Env | None:
+        if isinstance(statement, st.Assign) and statement.value is _FORGOTTEN:
+            return _without(env, {st.root_place(statement.place).name})
+        env = _mark_escapes(_substitute(statement, env), env, out)
+        if isinstance(statement, st.CallStmt) and any(
+            effects.is_mutable_inside(argument.type) for argument in statement.call.arguments
+        ):
+            env = _without(env, {fact.local.name for fact in _lists(env) if fact.has_escaped})
+        return super()._simple(statement, env, out)
+
+    def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
+        local, items = write.place, None
+        if (
+            isinstance(local, st.LocalPlace)
+            and _is_plain_list(local)
+            and not access_paths.as_place(write.value)
+        ):
+            items = key_lists.as_key_list(write.value, self.names)
+        if items is None or local.name in variables.local_names([items.element]):
+            return super()._assign(write, original, env, out)
+        keys = self.names.save(builders.as_list(items.keys), "keys", out)
+        fact = _Listed(replace(items, keys=keys), local)
+        if write.in_place:
+            before = env.get(local.name)
+            fact = replace(fact, has_escaped=not isinstance(before, _Listed) or before.has_escaped)
+        write = replace(write, value=fact.items.view())
+        if not fact.has_escaped:
+            self.views.append((local, write.value))
+        return {**super()._assign(write, write, env, out), local.name: fact}
+
+    def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
+        out: list[Stmt] = []
+        iterable = _substitute(loop.iterable, env)
+        viewed = _as_view(iterable, env)
+        env = _mark_escapes(viewed, env, out)
+        used = [fact for fact in _lists(env) if fact.items.keys in walk(viewed)]
+        is_temporary = not isinstance(viewed, ex.MapValues) and not access_paths.as_place(viewed)
+        keyed = selection.loop_over_key_list(replace(loop, iterable=viewed), self.names)
+        if keyed and is_temporary:
+            rewritten, end = self._iterate(keyed.loop, env)
+            body = cast("st.For", rewritten[-1]).body
+            if selection.keeps_elements(keyed, body) and all(_keeps_list(x, body) for x in used):
+                return (*out, *rewritten), end
+        out += (binding for fact in used for binding in fact.refresh())
+        rewritten, end = super()._loop(loop, _without(env, {fact.local.name for fact in used}))
+        return (*out, *rewritten), end
+
+
+def _is_plain_list(local: st.LocalPlace) -> bool:
+    is_list = isinstance(local.type, ListType) and local.type.kind is ListKind.LIST
+    return is_list and "." not in local.name  # a refinement mapping's result has a dot
+
+
+def _may_be_same(left: st.Place, right: st.Place) -> bool:
+    """Return whether only the values of their keys tell if two places are the same."""
+    is_possible = identity.same_place_test(left, right) != FALSE
+    return is_possible and not access_paths.is_same_place(left, right)
+
+
+def _lists(env: Env) -> list[_Listed]:
+    return [fact for fact in env.values() if isinstance(fact, _Listed)]
+
+
+def _without(env: Env, names: set[str]) -> Env:
+    return {name: fact for name, fact in env.items() if name not in names}
+
+
+def _keeps_list(fact: _Listed, body: Body) -> bool:
+    """Return whether a loop's body leaves the list that it iterates over as it is."""
+    writes = (write for write in access_paths.writes(body) if write not in fact.refresh())
+    is_read = st.read_variable(fact.local) in walk(*body)
+    return not is_read and not any(map(fact.may_be_changed_by, writes))
+
+
+def _mark_escapes(node: Node, env: Env, out: list[Stmt]) -> Env:
+    """Return the facts after `node`, which may keep each list that it does not read as a view."""
+    read = {child.name for child in walk(node) if isinstance(child, ex.Local)}
+    escaping = [fact for fact in _lists(env) if fact.local.name in read and not fact.has_escaped]
+    out += (binding for fact in escaping for binding in fact.refresh())
+    return {**env, **{fact.local.name: replace(fact, has_escaped=True) for fact in escaping}}
+
+
+def _invalidate_lists(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
+    for fact in _lists(env):
+        element = fact.items.element
+        locals_ = (access_paths.as_place(x) for x in walk(element) if isinstance(x, ex.Local))
+        places = (*key_lists.places_of(element), *filter(None, locals_))
+        if fact.may_be_changed_by(write) or any(access_paths.may_rebind(write, x) for x in places):
+            out += fact.refresh()
+            env = _without(env, {fact.local.name})
+    return env
+
+
+def _as_view(node: _N, env: Env) -> _N | Expr:
+    fact = env.get(node.name) if isinstance(node, ex.Local) else None
+    return fact.items.view() if isinstance(fact, _Listed) else node
+
+
+def _read_lists(node: Node, env: Env) -> Node:
+    """Return `node` with views in place of those operands that it does not keep."""
+    match node:
+        case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), _Listed):
+            if access_paths.as_place(fact.items.element) and not may_choose(index):
+                return fact.items.at(builders.item_at(fact.items.keys, index))
+        case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), _Listed):
+            return replace(node, operand=fact.items.keys)
+        case ex.Call(function) if not effects.is_mutable_inside(node.type):
+            if effects.may_mutate(function):
+                return node
+        case (
+            ex.Generator()
+            | ex.Slice()
+            | ex.Convert()
+            | ex.Concat()
+            | ex.Removed()
+            | ex.Reversed()
+            | ex.Compare()
+        ):
+            pass
+        case _:
+            return node
+    return replace_children(node, lambda operand: _as_view(operand, env))
 
 
 def _holds_object(type_: Type) -> bool:
@@ -366,6 +609,7 @@ def _refresh(reference: _Reference, *, is_move: bool = False) -> st.Assign:
 
 def _invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool = True) -> Env:
     """Return the facts that survive `write`, and refresh each local that loses its place."""
+    env = _invalidate_lists(write, env, out)
     name = (
         write.place.name if isinstance(write.place, st.LocalPlace) and not write.in_place else None
     )
@@ -398,6 +642,8 @@ def _invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool =
 def _move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     """Emit a move.  No reference may still lead through the old place, which seems unshared now."""
     source = access_paths.source_place(write.value)
+    if source is not None:
+        env = _invalidate_lists(st.Assign(source, TRUE), env, out)
     after = dict(_invalidate(write, env, out))
     for name, fact in [*after.items()]:
         if (
@@ -417,6 +663,7 @@ def _move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
 
 def _move_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
     """Return the facts with the references into `local` now leading through `home`."""
+    env = _invalidate_lists(st.Assign(local, TRUE), env, [])
     return {
         name: replace(fact, place=access_paths.rebase(fact.place, local, home) or fact.place)
         if isinstance(fact, _Reference)
@@ -425,7 +672,7 @@ def _move_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
     }
 
 
-def _is_same_fact(left: _Reference | _Fact | None, right: _Reference | _Fact | None) -> bool:
+def _is_same_fact(left: _Known | None, right: _Known | None) -> bool:
     if isinstance(left, _Reference) and isinstance(right, _Reference):
         is_same_type = is_assignable(left.type, right.type) and is_assignable(right.type, left.type)
         return is_same_type and access_paths.is_same_place(left.place, right.place)
@@ -434,7 +681,7 @@ def _is_same_fact(left: _Reference | _Fact | None, right: _Reference | _Fact | N
 
 def _join(ends: list[Env | None]) -> Env | None:
     reached = [end for end in ends if end is not None]
-    joined: dict[str, _Reference | _Fact] = {}
+    joined: dict[str, _Known] = {}
     for name in dict.fromkeys(name for facts in reached for name in facts):
         first, *others = (facts.get(name) for facts in reached)
         if first is not None and all(_is_same_fact(first, other) for other in others):
@@ -453,7 +700,15 @@ def _substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> 
     match place:
         case st.KeyPlace(base, key):
             base = _substitute_target(base, env, in_place=True)
-            return replace(place, base=base, key=_substitute(key, env))
+            place = replace(place, base=base, key=_substitute(key, env))
+            if (
+                in_place
+                and isinstance(base, st.LocalPlace)
+                and isinstance(env.get(base.name), _Listed)
+            ):
+                item = cast("Expr", _read_lists(access_paths.read_place(place), env))
+                return access_paths.as_place(item) or place
+            return place
         case st.LocalPlace(name) if in_place and isinstance(fact := env.get(name), _Reference):
             return replace(fact.place, span=place.span)
         case _:
@@ -463,6 +718,11 @@ def _substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> 
 def _substitute(node: _N, env: Env) -> _N:
     """Return `node` with locals replaced by their places, and decided tests folded."""
     shadowed = variables.bound_names(node)
+    lists = {
+        fact.local.name: fact
+        for fact in _lists(env)
+        if shadowed.isdisjoint(variables.local_names([fact.local, fact.items.at(TRUE)]))
+    }
 
     def known_type(expr: Expr) -> Type:
         is_none = isinstance(expr, ex.Local) and env.get(expr.name) is _Fact.IS_NONE
@@ -470,6 +730,8 @@ def _substitute(node: _N, env: Env) -> _N:
 
     def visit(original: Node) -> Node:
         result = replace_children(original, visit)
+        if lists:
+            result = _read_lists(result, lists)
         match result:
             case ex.Local(name) if isinstance(fact := env.get(name), _Reference):
                 if shadowed & {name, *variables.local_names([fact.place])}:

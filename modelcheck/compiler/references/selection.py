@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
+from modelcheck.compiler.checks.points_to import DISTINCT_KEY
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
     has_same_root,
@@ -22,6 +23,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
     writes,
 )
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside, may_return_alias
+from modelcheck.compiler.references.key_lists import as_key_list, places_of
 from modelcheck.compiler.references.variables import NameSupply, is_value_of_locals, local_names
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -152,6 +154,7 @@ class KeyedLoop:
 
     loop: st.For
     elements: tuple[st.Place, ...]
+    has_distinct_keys: bool = True
 
 
 def loop_over_keys(loop: st.For, names: NameSupply) -> KeyedLoop | None:
@@ -177,6 +180,17 @@ def loop_over_keys(loop: st.For, names: NameSupply) -> KeyedLoop | None:
     )
     keyed = st.For((key,), False, iterable, (*bindings, *loop.body), span=loop.span)
     return KeyedLoop(keyed, tuple(place for place in places if place is not None))
+
+
+def loop_over_key_list(loop: st.For, names: NameSupply) -> KeyedLoop | None:
+    """Like `loop_over_keys`, for a temporary list."""
+    if loop.unpack or (listed := as_key_list(loop.iterable, names)) is None:
+        return None
+    key = ex.Local(names.fresh("key"), element_type(listed.keys.type), span=loop.span)
+    target = st.LocalPlace(loop.targets[0], element_type(loop.iterable.type), span=loop.span)
+    binding = st.Assign(target, listed.at(key), span=loop.span)
+    keyed = st.For((key.name,), False, listed.keys, (binding, *loop.body), span=loop.span)
+    return KeyedLoop(keyed, places_of(binding.value), listed.variable == DISTINCT_KEY)
 
 
 def _keys_and_element(
@@ -239,7 +253,9 @@ def keeps_elements(keyed: KeyedLoop, body: tuple[Stmt, ...]) -> bool:
         for write in assigned:
             is_own_entry = _is_dict_entry(place) and releases(write, place)
             is_own_item = not write.in_place and is_same_place(write.place, place)
-            if may_rebind(write, place) and not (is_own_entry or is_own_item):
+            if may_rebind(write, place) and not (
+                keyed.has_distinct_keys and (is_own_entry or is_own_item)
+            ):
                 return False
     return True
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import cast
 
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, For, Function, LocalPlace, Stmt
-from modelcheck.ir.traversal import Node, walk
+from modelcheck.ir.traversal import Node, replace_children, walk
 from modelcheck.passes.normalisation import fresh_names
 
 
@@ -42,6 +43,15 @@ def is_value_of_locals(expr: Expr) -> bool:
         | ex.Negate
     )
     return all(isinstance(node, kinds) and not is_mutable_inside(node.type) for node in walk(expr))
+
+
+def replace_nodes(expr: Expr, replacements: Mapping[Expr, Expr]) -> Expr:
+    """Return `expr` with the outermost occurrences of some subexpressions replaced."""
+
+    def visit(node: Node) -> Node:
+        return replacements.get(cast("Expr", node)) or replace_children(node, visit)
+
+    return cast("Expr", visit(expr))
 
 
 class NameSupply(fresh_names.NameSupply):

@@ -13,7 +13,7 @@ from random import Random
 from typing import Any, Final
 
 import pytest
-from fuzz.source.aliases import random_bodies, spec_source
+from fuzz.source.aliases import held_reference_body, random_bodies, spec_source
 from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import explore_native
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
@@ -86,6 +86,27 @@ COMPILED: Final = {
         "while True:\n    n = self.advance()\n    if n == k:\n        break\nself.n = n",
         "log = self.log\nwhile self.log:\n    if self.log.pop() == 1:\n        log.append(0)",
     ],
+    "temporary lists": [
+        "new = [x for x in self.queue if x.runs < 2]\nrequire(new)\nnew[0].runs += 1",
+        "for job in self.ready(k)[:1]:\n    job.run()",
+        "job = max(self.ready(1), key=lambda x: x.runs, default=None)\nif job:\n    job.run()",
+        "low, high = sorted(self.queue, key=lambda x: x.runs)\nlow.runs = high.run()",
+        "for job in (self.node.job, self.jobs[k]):\n    job.run()",
+        "self.n = self.run_least()",
+        "self.queue.sort(key=lambda x: x.runs)",
+    ],
+    "compared keys": [
+        "job = self.jobs[k]\nself.jobs[0] = Job()\njob.run()",
+        "first = self.jobs[0]\nsecond = self.jobs.pop(k)\nfirst.run()\nself.n = second.runs",
+        "job = self.queue[-1]\ndel self.queue[k]\nself.n = job.run()",
+        "job = self.queue[-1]\nself.queue.append(Job())\njob.run()",
+        "job = self.queue[-k]\nself.queue = [x for x in self.queue if x is not job]",
+        "require(self.current is self.node.spare and self.jobs[k] is self.jobs[0])",
+    ],
+    "harmless sharing": [
+        "self.node.spare = self.current = Job(k)",
+        "self.node.job.run()\nself.node.seen.add(k)",
+    ],
     "effects": [
         "self.n = self.key + self.advance() + self.key",
         "self.key += self.advance() - self.key",
@@ -104,8 +125,10 @@ SHARING: Final = [
     ["self.node.seen = self.node.job.tags", "self.node.seen.add(k)"],
     ["self.current = replace(self.jobs[k], runs=1)", "self.jobs[k].tags.add(k)"],
     ["self.marks = self.node.seen = {k}", "self.marks.clear()"],
-    ["job = self.jobs[k]\nself.jobs[0] = Job()\njob.run()"],
-    ["first = self.jobs[0]\nsecond = self.jobs.pop(k)\nfirst.run()\nself.n = second.runs"],
+    ["job = self.queue[k]\nself.queue.reverse()\njob.run()"],
+    ["held = self.queue[:]\nfor job in held:\n    job.run()\n    held.pop()"],
+    ["held = [self.queue[i] for i in (0, k)]\nheld[0].run()\nself.queue = held"],
+    ["self.current = self.node.job", "require(self.current is self.node.job)"],
     ["self.queue.append(self.node.job)", "job = self.queue.pop()\njob.run()"],
     # The object is shared in one step, handed on in another, and mutated in a third.
     [
@@ -144,7 +167,7 @@ def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
                     getattr(after, name)(k)
                 except Disabled:
                     assert step is None
-                except (LookupError, ValueError, AttributeError):
+                except (LookupError, ValueError, AttributeError, StopIteration):
                     assert step is not None
                     assert step.error
                 else:
@@ -190,6 +213,20 @@ def test_generated_actions_follow_cpython_or_are_not_compiled(tmp_path: Path) ->
             error.add_note("\n\n".join(bodies))
             raise
     assert compiled >= count // 4
+
+
+def test_a_reference_follows_its_object_or_is_not_compiled(tmp_path: Path) -> None:
+    count, compiled = fuzz_spec_count(20), 0
+    for number in range(count):
+        body = held_reference_body(RandomSource(seeded_randint(0, number)))
+        try:
+            spec = load([body], tmp_path)
+        except SpecError:
+            continue
+        compiled += 1
+        print(body, end="\n\n")  # noqa: T201  # shown on a failure
+        compare_with_cpython(spec, walks=2)
+    assert compiled >= count // 3
 
 
 def test_an_action_that_mutates_its_argument_is_not_compiled(tmp_path: Path) -> None:

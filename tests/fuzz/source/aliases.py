@@ -108,6 +108,15 @@ class Made(Spec):
                 return job
         return None
 
+    def ready(self, runs: int) -> list[Job]:
+        found = [job for job in self.queue if job.runs >= runs]
+        return found
+
+    def run_least(self) -> int:
+        job = min(self.queue[:2], key=lambda x: x.runs)
+        job.runs = 3
+        return len(job.tags)
+
     def advance(self) -> int:
         self.key = 1 - self.key
         return self.key
@@ -123,7 +132,7 @@ class Made(Spec):
 def spec_source(bodies: Sequence[str]) -> str:
     """Return the spec with one action for each body, and only the helpers that those call."""
     text = SPEC
-    for name in ("job", "find", "advance", "run_job"):
+    for name in ("job", "find", "ready", "run_least", "advance", "run_job"):
         if not any(f"self.{name}(" in each for each in bodies):
             text = re.sub(rf"    def {name}\(.*?\n\n", "", text, flags=re.DOTALL)
     for index, body in enumerate(bodies):
@@ -201,6 +210,41 @@ def random_bodies(draw: RandomSource) -> list[str]:
     """Return the bodies of a few actions for `spec_source`."""
     bodies = [_Writer(draw).block({}, 2) for _ in range(draw.pick((1, 2)))]
     return ["\n".join(["last, fuel = 0, 4", *each, "self.n = self.n"]) for each in bodies]
+
+
+_LISTS: Final = (
+    *("[x for x in self.queue if x.runs >= k]", "self.queue[k:]", "self.ready(k)"),
+    *("sorted(self.queue, key=lambda x: x.runs)", "[self.jobs[i] for i in (k, self.key)]"),
+    *("[self.node.job, self.queue[k]]", "list(reversed(self.queue))", "self.ready(0)[:1]"),
+)
+_PICKS: Final = (
+    *("held[0]", "held[-1]", "max(held, key=lambda x: x.runs)", "self.jobs[k]", "self.queue[-k]"),
+    "next(x for x in held if not x.tags)",
+)
+_CHANGES: Final = (
+    *("self.queue[self.key] = Job(3)", "self.queue.pop(k)", "self.queue.append(Job(2))"),
+    *("self.queue.remove(job)", "self.queue.reverse()", "self.queue = held", "held.pop(0)"),
+    *("self.jobs[self.key] = Job(1)", "self.current = self.jobs.pop(0)", "k = 1 - k"),
+    *("self.node.spare = self.queue.pop()", "self.node.job = Job()", "self.node.spare = job"),
+    *("held.sort(key=lambda x: -x.runs)", "same = held\nsame.reverse()", "held = held[1:]"),
+    *("self.queue = [x for x in self.queue if x is not job]", "self.queue[0].run()"),
+    *("self.key = 1 - self.key", "self.queue.insert(0, self.queue.pop())", "held[0] = Job()"),
+)
+_USES: Final = (
+    *("job.run()", "job.tags.add(k)", "self.n = job.run()", "held[0].runs = 3"),
+    *("for each in held:\n    each.run()", "self.n = sum(x.runs for x in held) % 4"),
+    *("self.n = sum(1 for x in self.queue if x is job)", "self.n = job.runs"),
+)
+
+
+def held_reference_body(draw: RandomSource) -> str:
+    """Return an action that moves, replaces or removes objects while it refers to some."""
+    change = draw.pick(_CHANGES)
+    if draw.one_in(3):
+        header = draw.pick(("if k:", "for other in held:\n    other.run()"))
+        change = f"{header}\n{indent(change, '    ')}"
+    steps = [draw.pick(_USES + _CHANGES), change, draw.pick(_USES)]
+    return "\n".join([f"held = {draw.pick(_LISTS)}", f"job = {draw.pick(_PICKS)}", *steps])
 
 
 class _Writer:

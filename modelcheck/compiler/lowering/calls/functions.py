@@ -8,7 +8,7 @@ from copy import deepcopy
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import none, reject_iterator
 from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.inference import LocalFacts
+from modelcheck.compiler.lowering.core.inference import Extensions, LocalFacts
 from modelcheck.compiler.lowering.core.method_rewrites import with_method_syntax
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals, function_locals
 from modelcheck.compiler.lowering.core.unions import merge_types
@@ -115,7 +115,8 @@ def lower_function(
         Parameter(name, type_, bounded.get(name), span=spans[name]) for name, type_ in parameters
     )
     name, doc = _qualified_name(definition, scope), read_docstring(definition)
-    return Function(name, declared, body, result, doc=doc, span=span)
+    follows_lists = scope.context.inference.extensions >= Extensions.OBJECTS
+    return Function(name, declared, body, result, doc=doc, follows_lists=follows_lists, span=span)
 
 
 # --- Turn an assignment to a parameter into one to a local copy, since IR parameters are constant.

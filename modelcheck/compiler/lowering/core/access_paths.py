@@ -46,6 +46,11 @@ def steps(place: st.Place) -> list[st.Place]:
     return [*steps(place.base), place] if isinstance(place, st.KeyPlace) else [place]
 
 
+def key_places(place: st.Place) -> list[st.KeyPlace]:
+    """Return the `steps` of a place after its root."""
+    return [step for step in steps(place) if isinstance(step, st.KeyPlace)]
+
+
 def has_same_root(left: st.Place, right: st.Place) -> bool:
     """Return whether two places belong to one variable."""
     first, second = st.root_place(left), st.root_place(right)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 
 from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.effects import IDENTITY
 from modelcheck.compiler.lowering.core.type_errors import format_type
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -132,6 +133,15 @@ def call_generated(
     parameters = tuple(st.Parameter(local.name, local.type, span=span) for local in arguments)
     function = st.Function(name, parameters, tuple(body), result, span=span)
     return ex.Call(function, tuple(arguments.values()), False, result, span=span)
+
+
+def identity_test(left: Expr, right: Expr, answer: Expr | None, span: Span) -> ex.Call:
+    """Build `left is right` for objects.  The alias analysis rejects it without an `answer`."""
+    result = ex.Local("answer", ty.BOOL, span=span)
+    arguments = {ex.Local("left", left.type): left, ex.Local("right", right.type): right}
+    if answer is not None:
+        arguments[result] = answer
+    return call_generated(IDENTITY, arguments, [st.Return(result, span=span)], ty.BOOL, span)
 
 
 def eager_clauses(*collections: Expr) -> list[ex.Generator]:

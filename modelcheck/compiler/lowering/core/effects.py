@@ -3,14 +3,27 @@
 from __future__ import annotations
 
 import ast
+from collections.abc import Callable
+from typing import Final
 
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import walk
-from modelcheck.ir.types import IterableType, RecordType, TupleType, Type, UnionType, is_mutable
+from modelcheck.ir.traversal import Node, children, is_expr, walk
+from modelcheck.ir.types import (
+    IterableType,
+    ListType,
+    RecordType,
+    TupleType,
+    Type,
+    UnionType,
+    is_mutable,
+)
 from modelcheck.source.diagnostic import Diagnostic
+
+IDENTITY: Final = "operator.is_"
+"""The name of the generated function for `is`."""
 
 
 class NeedsStatement(LoweringError):
@@ -34,6 +47,16 @@ def is_mutable_inside(type_: Type) -> bool:
             return is_mutable(type_)
 
 
+def holds_objects(type_: Type) -> bool:
+    """Return whether a type is that of a list or an iterable of mutable objects."""
+    return isinstance(type_, ListType | IterableType) and is_mutable_inside(type_.element)
+
+
+def is_identity_test(node: Node) -> bool:
+    """Return whether a node is an `is` between objects."""
+    return isinstance(node, ex.Call) and node.function.name == IDENTITY
+
+
 def has_effect(function: st.Function) -> bool:
     """Return whether a helper may mutate the state or its arguments, or disable the step."""
     return _body_has_effect(function, count_guards=True)
@@ -48,12 +71,13 @@ def may_return_alias(function: st.Function) -> bool:
     """Return whether a helper may return a mutable object of the state or of its arguments."""
     if function.result is None or not is_mutable_inside(function.result):
         return False
-    borrowed = _borrowed_locals(function)
+    borrows = _lists_borrowed if function.follows_lists else _is_borrowed
+    borrowed = _borrowed_locals(function, borrows)
     results = (node.value for node in walk(*function.body) if isinstance(node, st.Return))
-    return any(result is not None and _is_borrowed(result, borrowed) for result in results)
+    return any(result is not None and borrows(result, borrowed) for result in results)
 
 
-def _borrowed_locals(function: st.Function) -> set[str]:
+def _borrowed_locals(function: st.Function, borrows: Callable[[Expr, set[str]], bool]) -> set[str]:
     """Return the locals that may refer to an object of the state or of an argument."""
     borrowed = {parameter.name for parameter in function.parameters}
     nodes = [*walk(*function.body)]
@@ -65,7 +89,7 @@ def _borrowed_locals(function: st.Function) -> set[str]:
             match node:
                 case st.Assign(st.LocalPlace(name), value, in_place=False) | st.CallStmt(
                     value, st.LocalPlace(name)
-                ) if _is_borrowed(value, borrowed):
+                ) if borrows(value, borrowed):
                     borrowed.add(name)
                 case st.For(targets, _, iterable) if _reads_borrowed(iterable, borrowed):
                     borrowed.update(targets)
@@ -88,6 +112,24 @@ def _is_borrowed(value: Expr, borrowed: set[str]) -> bool:
             return isinstance(value, ex.FieldRead | ex.Local) and _reads_borrowed(value, borrowed)
 
 
+def _lists_borrowed(value: Expr, borrowed: set[str]) -> bool:
+    """Like `_is_borrowed`, but also true of a new list of borrowed objects, and of its items."""
+    match value:
+        case _ if not is_mutable_inside(value.type):
+            return False
+        case ex.ListComprehension(element, generators):
+            for generator in generators:
+                if _lists_borrowed(generator.iterable, borrowed):
+                    borrowed = borrowed.union(generator.targets)
+            return _lists_borrowed(element, borrowed)
+        case ex.Call() | ex.FieldRead() | ex.Local():
+            return _is_borrowed(value, borrowed)
+        case _ if holds_objects(value.type) or isinstance(value, ex.Index | ex.Attribute):
+            return any(is_expr(x) and _lists_borrowed(x, borrowed) for x in children(value))
+        case _:
+            return _is_borrowed(value, borrowed)
+
+
 def _reads_borrowed(value: Expr, borrowed: set[str]) -> bool:
     return any(
         isinstance(node, ex.FieldRead) or (isinstance(node, ex.Local) and node.name in borrowed)
@@ -97,6 +139,7 @@ def _reads_borrowed(value: Expr, borrowed: set[str]) -> bool:
 
 def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
     mutated: set[str] = set()
+    mutated_objects: set[str] = set()  # not a list that only gains or loses objects
     for node in walk(*function.body):
         match node:
             case st.Assign(place=place, in_place=in_place):
@@ -104,10 +147,15 @@ def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
                     return True
                 if in_place or isinstance(place, st.KeyPlace):
                     mutated.add(st.root_place(place).name)
+                    held = place.base if isinstance(place, st.KeyPlace) and not in_place else place
+                    if isinstance(held, st.KeyPlace) or not holds_objects(held.type):
+                        mutated_objects.add(st.root_place(place).name)
             case st.Require() if count_guards:
                 return True
             case st.CallStmt(call=call) if count_guards or may_mutate(call.function):
                 return True
             case _:
                 pass
-    return bool(mutated and mutated & _borrowed_locals(function))
+    if function.follows_lists and mutated_objects & _borrowed_locals(function, _lists_borrowed):
+        return True
+    return bool(mutated and mutated & _borrowed_locals(function, _is_borrowed))

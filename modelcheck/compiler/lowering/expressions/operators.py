@@ -324,14 +324,18 @@ def _build_comparison(
 def _build_identity_test(
     left: Expr, op: ast.Is | ast.IsNot, right: Expr, node: ast.Compare, scope: Scope
 ) -> Expr:
-    """Lower `is` or `is not`, which is compiled only for `None` and the members of enums."""
+    """Lower `is` or `is not`, which is compiled for `None`, enum members and objects."""
     span = scope.span(node)
     if _is_none(left):
         left, right = right, left
     is_member = not _is_none(right) and ty.EnumType in {type(left.type), type(right.type)}
     if is_member and strings.unify_operands(left, ast.Eq(), right, scope) == (left, right):
         return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
+    members = {member for side in (left, right) for member in union_members(side.type)} - {ty.NONE}
     if not _is_none(right):
+        if all(isinstance(x, ty.RecordType) and _has_identity(x, scope) for x in members):
+            test = builders.identity_test(left, right, None, span)
+            return test if isinstance(op, ast.Is) else ex.Not(test, span=span)
         is_valid = any(_keeps_identity(side.type, scope) for side in (left, right))
         raise LoweringError(IdentityTest(span=span, is_mistake=not is_valid))
     if not is_comparable(strip_narrowing(left).type, right.type):
