@@ -17,7 +17,12 @@ from modelcheck.compiler.processes import with_written_names, with_written_queri
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.processes import processes_of
 from modelcheck.loader.errors import typing
-from modelcheck.loader.errors.checks import MonotonicNotCompiled, OrderDependentList
+from modelcheck.loader.errors.checks import (
+    MonotonicNotCompiled,
+    OrderDependentList,
+    SharedObjectChanged,
+    StaleAlias,
+)
 from modelcheck.loader.errors.classes import (
     ComponentNotInstantiated,
     DecoratorOutsideClass,
@@ -144,6 +149,14 @@ def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> 
     written = {x for it in file.local_modules() for x in re.findall(r"\w+", it.source.text)}
     temporaries = {x for x in known - written if x.startswith(("_", "result"))}
     known -= temporaries
+
+    def as_written(limit: Diagnostic) -> Diagnostic:
+        """Remove the suffix from a local of an inlined helper."""
+        if not isinstance(limit, SharedObjectChanged | StaleAlias) or limit.name in known:
+            return limit
+        return replace(limit, name=re.sub(r"(_\d+)+$", "", limit.name))
+
+    limits = [*map(as_written, limits)]
 
     def generated_names(limit: Diagnostic) -> tuple[str, ...]:
         named = [getattr(limit, attribute, "") for attribute in _NAMING_ATTRIBUTES]

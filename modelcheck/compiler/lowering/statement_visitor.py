@@ -15,6 +15,7 @@ from modelcheck.compiler.lowering.core.arguments import match_arguments
 from modelcheck.compiler.lowering.core.builders import none
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement, has_effect
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope, assigned_names
 from modelcheck.compiler.lowering.core.type_errors import type_mismatch_error
@@ -254,6 +255,7 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
     elif may_recurse(call.function):
         pass  # its effect may lie beyond the depth limit
     elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
+        scope.context.inference.needs_extensions(Extensions.OBJECTS)  # they see more effects
         raise _unused_value_error(value, scope)
     return (CallStmt(call, None, span=span),), True
 

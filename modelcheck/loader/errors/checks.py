@@ -5,23 +5,30 @@ from __future__ import annotations
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, Rewritable
 from modelcheck.source.span import Span
 
+_ONE_OWNER_HELP = (
+    "if both must see a change, keep the object in one place and its key in the other; "
+    "otherwise store `copy.deepcopy(...)` of it in `{name}`"
+)
 
-class SharedObjectChanged(NotCompilable):
+
+class SharedObjectChanged(Rewritable):
     """An object is mutated while another live name aliases it."""
 
     code = "MC180"
     message_template = "mutating `{name}` also mutates `{other}`, its alias since line {line}"
+    help_template = "on line {line}, keep the object's key or index, and reach it through `{other}`"
 
     name: str
     other: str
     line: int
 
 
-class StaleAlias(NotCompilable):
+class StaleAlias(Rewritable):
     """A name is read after its object was mutated through an alias."""
 
     code = "MC181"
     message_template = "`{name}` is read after its alias `{changed}` was mutated on line {line}"
+    help_template = "keep a key or index in place of `{name}`, and read through `{changed}`"
 
     name: str
     changed: str
@@ -40,22 +47,24 @@ class ChangedWhileIterated(Rewritable):
     instead: str = ""
 
 
-class SharedEntries(NotCompilable):
+class SharedEntries(Rewritable):
     """Several entries of a container alias one mutable object."""
 
     code = "MC183"
     message_template = "several entries of `{name}` may refer to the same object"
+    help_template = _ONE_OWNER_HELP
 
     name: str
 
 
-class SharedFields(NotCompilable):
+class SharedFields(Rewritable):
     """Two fields alias one object at the end of a step, and it is mutated elsewhere."""
 
     code = "MC184"
     message_template = (
         "`{name}` and `{other}` refer to the same object, which is mutated on line {line}"
     )
+    help_template = _ONE_OWNER_HELP
 
     name: str
     other: str
@@ -183,6 +192,7 @@ class ZeroCountObserved(NotCompilable):
 
     code = "MC193"
     message_template = "`{name}` may have a key with count 0 since line {line}"
+    help_template = "on line {line}, keep the object's key or index, and reach it through `{other}`"
 
     name: str
     line: int

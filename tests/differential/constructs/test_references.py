@@ -92,7 +92,7 @@ COMPILED: Final = {
         "job = max(self.ready(1), key=lambda x: x.runs, default=None)\nif job:\n    job.run()",
         "low, high = sorted(self.queue, key=lambda x: x.runs)\nlow.runs = high.run()",
         "for job in (self.node.job, self.jobs[k]):\n    job.run()",
-        "self.n = self.run_least()",
+        "self.run_least()\nself.n = self.run_least()",
         "self.queue.sort(key=lambda x: x.runs)",
     ],
     "compared keys": [

@@ -50,7 +50,7 @@ from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.declarations.classes import mark_of, marks_of
 from modelcheck.loader.errors.expressions import SelfAsValue, UnsupportedCall
 from modelcheck.loader.errors.temporal import FormulaAsValue, MisplacedActionPredicate, NotAnAction
-from modelcheck.loader.errors.typing import WrongArguments
+from modelcheck.loader.errors.typing import NestedMutableType, WrongArguments
 from modelcheck.source.quoting import did_you_mean, quote_names
 
 _MAX_ARGUMENTS: Final = 3
@@ -166,6 +166,13 @@ def _lower_oneof(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     else:
         lowered = comprehensions.lower_iterable(options, scope)
     element = element_type(lowered.type)
+    if isinstance(element, ty.RecordType) and element.mutable:
+        items = f"items = list({ast.unparse(options)})"
+        hint = f"choose an index: `{items}`, then `items[oneof(range(len(items)))]`"
+        role, span = "an option of `oneof`", lowered.span
+        raise LoweringError(
+            NestedMutableType(element.name, role, hint, span=span, keeps_meaning=True)
+        )
     collection_literals.check_hashable(element, "an option of `oneof`", lowered)
     return ex.OneOf(lowered, element, span=scope.span(node))
 

@@ -19,5 +19,5 @@ class Gossip(Spec):
     @action
     def tell(self, p: Process, q: Process) -> None:
         theirs = self.knows[q]
-        self.knows[p] = set()
+        self.knows |= {p: {p}}
         theirs.add(p)  # error: MC180

@@ -19,7 +19,7 @@ class Gossip(Spec):
     @action
     def tell(self, p: Process, q: Process) -> None:
         before = self.knows[q]
-        self.knows[p] = set()
+        self.knows |= {p: {p}}
         self.knows[q] |= {p}
         if len(before) == 1:  # error: MC181
             self.knows[p].add(q)

@@ -141,6 +141,7 @@ def test_harmless_aliasing_is_accepted(body: str, tmp_path: Path) -> None:
 
 
 RESOLVED = {
+    "a slice of a list of sets": "rest = self.qs[1:]\nrest[0].add(p)",
     "the state changes through a local": "seen = self.d[p]\nseen.add(r)",
     "the state changes through a nested local": ("row = self.dd[p]\ncell = row[r]\ncell.add(p)"),
     "the state changes through a key of a local": ("row = self.dd[p]\nrow[r] = set()"),
@@ -217,7 +218,6 @@ REJECTED = {
         "rows = self.d.copy()\nself.d[p].add(r)\nself.n = len(rows[p])  # error: MC181"
     ),
     "a shallow copy that is changed": "rows = dict(self.d)\nrows[p].add(r)  # error: MC180",
-    "a slice of a list of sets": "rest = self.qs[1:]\nrest[0].add(p)  # error: MC180",
     "a sum of lists of sets": "all_ = self.qs + [{p}]\nall_[0].add(p)  # error: MC180",
     "two fields with one object": "self.b = self.a\nself.b.add(p)  # error: MC180",
     "two fields that stay one object": "self.b = self.a  # error: MC184\nself.n += 1",
