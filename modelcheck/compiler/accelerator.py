@@ -3,7 +3,8 @@
 The result, the *accelerator*, has the tier's states and steps, or else an evaluation error:
 
 - a symmetric sort is iterated in the order of its elements, and so has no symmetry;
-- a dict keeps its insertion order exactly where the tier stores it (`rewrites/ordered_dicts.py`);
+- a dict keeps its insertion order exactly where the tier stores it (`rewrites/ordered_dicts.py`
+  for whole variables, or else `rewrites/nested_dicts.py`);
 - code that may observe the order of a set runs in two orders (`rewrites/both_orders.py`).
 
 The order analysis must accept the rewritten module, so a use that the rewrites miss leaves the spec
@@ -12,10 +13,10 @@ without an accelerator.  Only `runner/accelerated_search.py` may run one: see th
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -27,13 +28,29 @@ from modelcheck.compiler.pipeline import lower, with_all_claim_bodies
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.rewrites.both_orders import claim_in_both_orders, step_in_both_orders
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
+from modelcheck.compiler.rewrites.nested_dicts import (
+    VIEWS,
+    DictLister,
+    can_list_state,
+    masked_types,
+)
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
 from modelcheck.compiler.rewrites.ordered_dicts import is_plain_dict, keep_insertion_order
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Domain
-from modelcheck.ir.module import Module, Typed
-from modelcheck.ir.stmt import Function
-from modelcheck.ir.traversal import map_parts
+from modelcheck.ir.expr import Domain, FieldRead, GetOr
+from modelcheck.ir.graph_search import depth_first
+from modelcheck.ir.module import Field, Module, Typed
+from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, Function, Return, Stmt, read_variable
+from modelcheck.ir.traversal import (
+    Node,
+    children,
+    expand_statements,
+    is_expr,
+    map_parts,
+    walk_with_callees,
+)
+from modelcheck.ir.type_relations import erase_bounds, is_assignable, nested_types
+from modelcheck.passes.effects import block_effects
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.source.diagnostic import SpecError
 
@@ -43,9 +60,7 @@ def compile_accelerator(spec: LoadedSpec) -> LoadedSpec | None:
     file, description = spec.order_dependent_file, spec.description
     if file is None or description is None or spec.module.refinements:
         return None
-    if description.observations.compares_identities or description.observations.is_reflective:
-        return None  # The tier's states then hold more than values.
-    if description.has_reordered_constants:
+    if description.has_reordered_constants or description.observations.inspecting_classes:
         return None
     try:
         lowered = lower(replace(file, defers_order_checks=True), spec.module.name)
@@ -55,16 +70,24 @@ def compile_accelerator(spec: LoadedSpec) -> LoadedSpec | None:
     names = spec.module.claim_kinds()  # Lemmas may have been left out.
     claims = tuple(claim for claim in lowered.module.claims if claim.name in names)
     module = _without_symmetry(Typed(replace(lowered.module, claims=claims)))
-    fields = _ordered_fields(module, description, lowered.classes)
-    if fields is None or module.claim_kinds() != names:
+    if module.claim_kinds() != names:
         return None
-    for with_locals in (False, True):  # A list of pairs is slower, and has fewer uses.
+    if description.observations.compares_identities and _may_store_identities(module):
+        return None
+    for rewrite in _StoredOrders(module, description, lowered.classes).rewrites():
         with suppress(SpecError):
-            listed = keep_insertion_order(module, fields, with_locals=with_locals)
-            checked = refine_order(_in_both_orders(listed))
+            checked = refine_order(_in_both_orders(rewrite()))
             if not _depends_on_order(with_all_claim_bodies(checked)):
                 return replace(lowered, module=checked)
     return None
+
+
+def _may_store_identities(module: Module) -> bool:
+    """Return whether the tier may distinguish states by which immutable objects are shared."""
+    parts = (part for field in module.fields for part in nested_types(field.type))
+    return any(
+        isinstance(part, ty.RecordType | ty.ListType) and not ty.is_mutable(part) for part in parts
+    )
 
 
 def _without_symmetry(module: Typed) -> Typed:
@@ -83,56 +106,112 @@ def _without_symmetry(module: Typed) -> Typed:
     return cast("Typed", visit(module))
 
 
-def _ordered_fields(
-    module: Module, description: SpecDescription, classes: Mapping[str, type]
-) -> set[str] | None:
-    """Return the dict fields whose order the tier stores; `None` if it stores any other order."""
+class _StoredOrders:
+    """The dicts whose order is part of the tier's states, and the rewrites that keep just those."""
 
-    def has_order(type_: ty.Type, mask: int) -> bool:
-        """Follow the order mask through a value, as the tier's heap does."""
-        match type_:
-            case ty.UnionType(members):
-                return any(has_order(member, mask) for member in members)
-            case ty.MapType(key, value, frozen):
-                inner = has_order(key, mask >> 1) or has_order(value, mask >> 1)
-                return inner or (bool(mask & 1) and not frozen)
-            case ty.BagType(element):
-                return bool(mask & 1) or has_order(element, mask >> 1)
-            case ty.SetType(element):
-                return has_order(element, mask >> 1)
-            case ty.ListType(element, kind=kind):
-                return has_order(element, -1 if kind is ty.ListKind.ORDERED_DICT else mask >> 1)
-            case ty.RecordType(name, parts):
-                own = partial(description.order_mask, classes.get(name, tuple))
-                inner = any(has_order(part, mask >> 1 | own(label)) for label, part in parts)
-                return inner or (bool(mask & 1) and ty.is_dict_record(type_))
-            case _:
-                return False
+    def __init__(
+        self, module: Typed, description: SpecDescription, classes: Mapping[str, type]
+    ) -> None:
+        self._module, self._description, self._classes = module, description, classes
+        self._masks: dict[str, int] = {}
+        self._fixed = {process.name for process in module.processes}
+        """The dict fields whose keys never change, so that their order distinguishes no states."""
+        sources = fixed_key_sources(module)
+        for field in module.fields:
+            *path, attribute = field.name.split(".")
+            owner = description.root
+            for name in path:
+                owner = owner.components[name]
+            self._masks[field.name] = description.order_mask(owner.cls, attribute)
+            # A key type that is wider than the sort has room for more keys.
+            if (keys := sources.get(field.name)) and (
+                not isinstance(keys, Domain) or keys.of == cast("ty.MapType", field.type).key
+            ):
+                self._fixed.add(field.name)
 
-    sources = fixed_key_sources(module)
-    processes = {process.name for process in module.processes}
+    def _own_mask(self, record: str, attribute: str) -> int:
+        return self._description.order_mask(self._classes.get(record, tuple), attribute)
 
-    def has_fixed_keys(name: str, type_: ty.MapType) -> bool:
-        """Return whether the keys never change, so that their order distinguishes no states."""
-        keys = sources.get(name)
-        if isinstance(keys, Domain):
-            return keys.of == type_.key  # A wider key type has room for more.
-        return keys is not None or name in processes
+    def rewrites(self) -> Iterator[Callable[[], Typed]]:
+        """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower."""
+        module, stored = self._module, list[tuple[Field, ty.MapType]]()
+        for field in module.fields:
+            for part, is_kept in masked_types(field.type, self._masks[field.name], self._own_mask):
+                if not is_kept or (part is field.type and field.name in self._fixed):
+                    continue
+                if isinstance(part, ty.BagType) or ty.is_dict_record(part):
+                    return
+                if isinstance(part, ty.MapType) and not part.frozen:
+                    stored.append((field, part))
+        if all(
+            part is field.type and is_plain_dict(part) and not part.is_ordered
+            for field, part in stored
+        ):
+            fields = {field.name for field, _ in stored}
+            yield partial(keep_insertion_order, module, fields, with_locals=False)
+            yield partial(keep_insertion_order, module, fields, with_locals=True)
+        graph = CallGraph()
+        functions = graph.all_functions(with_all_claim_bodies(module))
+        nodes = [node for function in functions for node in graph.nodes(function)]
+        viewed = [node.operand for node in nodes if isinstance(node, VIEWS)]
+        inner = [table for table in viewed if not isinstance(table, FieldRead)]
+        for tables in ([], inner, viewed) if stored else (inner, viewed):
+            seeds = [*(part for _, part in stored), *(table.type for table in tables)]
+            yield partial(self._list_by_type, seeds, nodes)
 
-    ordered: set[str] = set()
-    for field in module.fields:
-        *path, attribute = field.name.split(".")
-        owner = description.root
-        for name in path:
-            owner = owner.components[name]
-        mask = description.order_mask(owner.cls, attribute)
-        if is_plain_dict(field.type):
-            if mask & 1 and not has_fixed_keys(field.name, cast("ty.MapType", field.type)):
-                ordered.add(field.name)
-            mask &= ~1
-        if has_order(field.type, mask):
-            return None
-    return ordered
+    def _list_by_type(self, seeds: Sequence[ty.Type], nodes: Sequence[Node]) -> Typed:
+        """List the dicts of these types, and of all types from or to which they may flow."""
+        module = self._module
+        types = {getattr(node, "type", ty.NONE) for node in (*nodes, *module.fields)}
+        tables = {
+            _shape(x) for type_ in types for x in nested_types(type_) if isinstance(x, ty.MapType)
+        }
+
+        def related(table: ty.Type) -> list[ty.Type]:
+            return [x for x in tables if is_assignable(x, table) or is_assignable(table, x)]
+
+        roots = [_shape(seed) for seed in seeds if isinstance(seed, ty.MapType)]
+        chosen = {*depth_first(roots, related, lambda table: table)}
+        frames = {x.type for x in module.fields if any(x.name == y.name for y in module.processes)}
+        lister = DictLister(cache(lambda table: table not in frames and _shape(table) in chosen))
+        if not can_list_state(module, lister) or any(
+            _may_swap_insertions(x, lister) for x in nodes
+        ):
+            raise SpecError
+        step = partial(self._with_sorting, lister)
+        actions = tuple(replace(x, function=step(x.function)) for x in module.actions)
+        return lister.visit(Typed(replace(module, init=step(module.init), actions=actions)))
+
+    def _with_sorting(self, lister: DictLister, step: Function) -> Function:
+        """Return a step that ends by sorting the listed dicts whose order the tier drops."""
+        sorting: list[Stmt] = []
+        for name, type_ in block_effects(step.body).fields.items():
+            value = read_variable(place := FieldPlace(name, type_, span=step.span))
+            copy = lister.sort_dicts(value, self._masks[name], self._own_mask)
+            if copy is not value:
+                sorting.append(Assign(place, copy, span=step.span))
+        body = expand_statements(
+            step.body, lambda x: [*sorting, x] if isinstance(x, Return) else [x]
+        )
+        return replace(step, body=(*body, *sorting))
+
+
+def _shape(table: ty.MapType) -> ty.Type:
+    return erase_bounds(ty.MapType(table.key, table.value))
+
+
+def _may_swap_insertions(statement: Node, lister: DictLister) -> bool:
+    """Return whether it reads a listed `defaultdict` at two keys, which lowering may reorder."""
+    if not isinstance(statement, Stmt):
+        return False
+    operands = children(statement.call if isinstance(statement, CallStmt) else statement)
+    reads = {
+        (erase_bounds(table), node.key)
+        for node in walk_with_callees(*filter(is_expr, operands))
+        if isinstance(node, GetOr) and isinstance(table := node.operand.type, ty.MapType)
+        if table.default is not None and lister.is_listed(table)
+    }
+    return len(dict(reads)) < len(reads)
 
 
 def _in_both_orders(module: Typed) -> Typed:

@@ -314,9 +314,7 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
     others = tuple(error for error in violations if not isinstance(error, ORDER_DIAGNOSTICS))
     has_association_lists = context.has_ordered_dicts and not others
     if has_association_lists:
-        from modelcheck.compiler.rewrites.association_lists import store_as_association_lists
-
-        module = store_as_association_lists(module)
+        module = _without_ordered_dicts(module, context)
     if context.loaded.defers_order_checks:
         violations = others
     elif has_association_lists or len(others) < len(violations):
@@ -332,6 +330,21 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
 
 def _has_aliases(violations: Iterable[Diagnostic]) -> bool:
     return any(isinstance(violation, ALIAS_DIAGNOSTICS) for violation in violations)
+
+
+def _without_ordered_dicts(module: Typed, context: LoweringContext) -> Typed:
+    from modelcheck.compiler.rewrites.association_lists import store_as_association_lists
+
+    try:
+        return store_as_association_lists(module)
+    except SpecError:
+        from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state
+
+        lister = DictLister()
+        if module.refinements or not can_list_state(module, lister):
+            raise
+        # An accelerator lists them together with its plain dicts.
+        return module if context.loaded.defers_order_checks else lister.visit(module)
 
 
 def _refine_order(

@@ -158,6 +158,11 @@ class MapValue:
         ordered = tuple(sorted(index.items(), key=lambda item: canonical_key(item[0])))
         object.__setattr__(self, "items", ordered)
 
+    @property
+    def as_given(self) -> Iterable[Value]:
+        """The keys in the order in which the constructor got them, which equality ignores."""
+        return self._index.keys()
+
     def __contains__(self, key: Value) -> bool:
         return key in self._index
 

@@ -1,7 +1,7 @@
 """Search a spec on the Python tier with its accelerator (`compiler/accelerator.py`).
 
-The spec stays on the tier: reports, replay, hunts, simulation, stores and proofs never see the
-accelerator's IR.  The native engine only does the exhaustive search in memory, and the tier takes
+The spec stays on the tier: reports, replay, simulation, stores and proofs never see the
+accelerator's IR.  The native engine only hunts, or searches in memory, and the tier takes
 each step of its traces again.  If the search meets anything else than a plain verdict, such as two
 orders that differ, an evaluation error or a lasso, its result is dropped and the tier searches.
 
@@ -12,7 +12,6 @@ initial states, the interpreter runs the accelerator's IR in place of the class'
 from __future__ import annotations
 
 import time
-from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -22,9 +21,12 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import Transition
 from modelcheck.engines.native.abi.bailouts import Unsupported
+from modelcheck.engines.native.abi.claim_bits import spec_to_compile
 from modelcheck.engines.native.capacities.widening import LayoutOverflow
+from modelcheck.engines.native.jit.tiered_compilation import SharedCode
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
@@ -34,7 +36,6 @@ from modelcheck.engines.python.value_interning import TypeMismatch
 from modelcheck.engines.replay import validate_trace
 from modelcheck.engines.settlement import keep_violations
 from modelcheck.engines.shortest_trace import TraceTarget
-from modelcheck.ir import types as ty
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Function
@@ -52,7 +53,7 @@ from modelcheck.semantics.interpreter import environment, evaluation
 from modelcheck.semantics.results import vacuity
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Advice, PropertyResult, Reason, Result, Violated
-from modelcheck.semantics.trace import Binding, Step, Trace
+from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import InternalError
 
 _ADVICE: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
@@ -60,6 +61,9 @@ _ADVICE: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
 
 class _HandOver(BaseException):  # The engine takes an `Exception` for an evaluation error.
     """Only the Python tier can go on."""
+
+
+HAND_OVERS: Final = (_HandOver, Unsupported, environment.Misspeculation, InternalError)
 
 
 def search_accelerated(
@@ -75,19 +79,24 @@ def search_accelerated(
     Raises: `SpecError` if the tier rejects a step of a trace.
     """
     searches: list[Searched] = []
-    tier = _Tier(spec.program, accelerator.module)
+    tier = Tier(spec.program, accelerator.module)
 
     def keep(so_far: Result) -> None:
         for claim in so_far.properties:
             with suppress(_HandOver):
                 keep_violations(options, tier.adopt_claim(claim), counts=so_far.statistics)
 
-    # The callbacks expect states and code of the spec itself.
-    own = replace(options, on_searched=searches.append, on_violation=keep, on_compiled=None)
+    def share(code: SharedCode) -> None:
+        is_whole = code.declared == spec_to_compile(accelerator.module, options.properties)
+        if is_whole and options.on_compiled is not None:
+            options.on_compiled(code)
+
+    # The callbacks expect states of the spec itself.
+    own = replace(options, on_searched=searches.append, on_violation=keep, on_compiled=share)
     watcher = observer and (lambda progress: observer(replace(progress, violations=())))
     result = None
-    with suppress(_HandOver, Unsupported, environment.Misspeculation, InternalError):
-        result = tier.adopt(native.explore(_interpreted(accelerator), own, engine_options, watcher))
+    with suppress(*HAND_OVERS):
+        result = tier.adopt(native.explore(interpreted(accelerator), own, engine_options, watcher))
     if result is None:
         searches.clear()  # The tier may need that memory.
         return search_on_tier(options)
@@ -95,7 +104,11 @@ def search_accelerated(
     if result.engine != "native":
         return result
     if options.on_searched is not None and searches:
-        options.on_searched(tier.as_searched(searches[0]))
+        searched, description = tier.as_searched(searches[0]), spec.loaded.description
+        if description is not None and description.observations.compares_identities:
+            # The tier also counts the states that differ only in unobservable sharing.
+            searched = Searched(searched.system, None)
+        options.on_searched(searched)
     reason = spec.loaded.reasons[0]
     note = (
         "no symmetry reduction, and fewer vacuity checks: an iteration order may matter at "
@@ -131,7 +144,7 @@ def _with_advice_of_tier(
     return replace(result, untested=explained, advice_s=result.advice_s + time.monotonic() - start)
 
 
-class _Tier:
+class Tier:
     """Translates what the accelerator has found into the Python tier's states and traces."""
 
     def __init__(self, program: Program, accelerator: Module) -> None:
@@ -152,8 +165,8 @@ class _Tier:
         covers = [*result.covers]
         for index, cover in enumerate(covers):
             if cover.witness is not None:
-                witness, binding = self._replay(cover.witness, ClaimKind.COVER, cover.name)
-                covers[index] = replace(cover, witness=witness, binding=binding)
+                witness, hit = self.replay(cover.witness, ClaimKind.COVER, cover.name)
+                covers[index] = replace(cover, witness=witness, binding=hit.binding)
         return replace(
             result,
             properties=tuple(map(self.adopt_claim, result.properties)),
@@ -167,13 +180,13 @@ class _Tier:
         """Return `claim` with the tier's counterexample, if it has one.  Raises: `_HandOver`."""
         if not isinstance(claim.verdict, Violated):
             return claim
-        if not (claim.kind.is_invariant or claim.kind is ClaimKind.DEADLOCK):
-            raise _HandOver
-        trace, binding = self._replay(claim.verdict.trace, claim.kind, claim.name)
-        return replace(claim, verdict=Violated(trace, binding))
+        trace, hit = self.replay(claim.verdict.trace, claim.kind, claim.name)
+        return replace(claim, verdict=Violated(trace, hit.binding))
 
-    def _replay(self, trace: Trace, kind: ClaimKind, name: str) -> tuple[Trace, Binding]:
-        """Return the tier's trace through the same states, and the binding of its hit."""
+    def replay(self, trace: Trace, kind: ClaimKind, name: str) -> tuple[Trace, Hit]:
+        """Return the tier's trace through the same states, and its hit.  Raises: `_HandOver`."""
+        if not (kind.is_invariant or kind in {ClaimKind.DEADLOCK, ClaimKind.COVER}):
+            raise _HandOver
         model, path = self._model, list[Transition]()
         with model.activate():
             before = state = None
@@ -185,8 +198,7 @@ class _Tier:
             target = TraceTarget(model, (kind, name), trace.depth, names, is_terminal=is_terminal)
             if (hit := target.hit_on_step(before, state)) is None:
                 raise _HandOver
-            replayed, hit = validate_trace(model, Trace(tuple(map(model.to_step, path))), hit)
-        return replayed, hit.binding
+            return validate_trace(model, Trace(tuple(map(model.to_step, path))), hit)
 
     def _matching(self, wanted: Step, transitions: Sequence[Transition]) -> Transition:
         for transition in transitions:
@@ -223,7 +235,7 @@ class _Tier:
 # --- Run the accelerator's IR in place of the methods of the class.
 
 
-def _interpreted(accelerator: LoadedSpec) -> Program:
+def interpreted(accelerator: LoadedSpec) -> Program:
     """Return a program whose steps and claims never run on the class."""
     module, program = accelerator.module, build_program(accelerator)
     claims = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
@@ -294,10 +306,7 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
 
 def _read_fields(instance: PyObject, module: Module) -> dict[str, Value]:
     """Return the accelerator's values for the fields of an instance, of either tier."""
-    values: dict[str, Value] = {}
-    for field in module.fields:
-        obj = attrgetter(field.name)(instance)
-        if isinstance(field.type, ty.ListType) and field.type.kind is ty.ListKind.ORDERED_DICT:
-            obj = OrderedDict(obj)
-        values[field.name] = to_declared_value(obj, field.type)
-    return values
+    return {
+        field.name: to_declared_value(attrgetter(field.name)(instance), field.type)
+        for field in module.fields
+    }

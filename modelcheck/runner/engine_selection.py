@@ -242,7 +242,8 @@ def _select_engine_and_search(
     def remaining() -> Options:  # loading an engine takes time too
         return replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
 
-    if accelerator := _accelerator(spec, options, engine_options):
+    # The verdicts of `needs_fairness` contain lassos, which only the tier builds.
+    if not options.needs_fairness and (accelerator := find_accelerator(spec, engine_options)):
         from modelcheck.runner.accelerated_search import search_accelerated  # loads LLVM
 
         def on_tier(own: Options) -> Result:
@@ -270,15 +271,13 @@ def _select_engine_and_search(
     return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
 
 
-def _accelerator(
-    spec: PreparedSpec, options: Options, engine_options: EngineOptions
-) -> LoadedSpec | None:
+def find_accelerator(spec: PreparedSpec, engine_options: EngineOptions) -> LoadedSpec | None:
     """Return the accelerator of a spec on the Python tier, if this search can use one."""
     if spec.loaded.order_dependent_file is None or spec.transformed is not None:
         return None
     if engine_options.engine is Engine.PYTHON or engine_options.is_sharded:
         return None
-    if options.needs_fairness or native_unavailable_reason():  # its verdicts contain lassos
+    if native_unavailable_reason():
         return None
     from modelcheck.compiler.accelerator import compile_accelerator  # seldom needed
 

@@ -68,7 +68,10 @@ class HuntWatch:
         """Take note of the code that the search is running, unless that is of another module."""
         from modelcheck.engines.native.abi.claim_bits import spec_to_compile  # it is loaded by now
 
-        if shared.declared == spec_to_compile(self._spec.program.module, self._options.properties):
+        module = self._spec.program.module  # Without bodies, the code is its accelerator's.
+        if not module.has_bodies or shared.declared == spec_to_compile(
+            module, self._options.properties
+        ):
             self._shared = shared
 
     def observe(self, progress: Progress) -> None:

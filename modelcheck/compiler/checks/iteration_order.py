@@ -17,13 +17,14 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import Assign, For, KeyPlace, LocalPlace
+from modelcheck.ir.stmt import Assign, CallStmt, For, Function, KeyPlace, LocalPlace, Return
 from modelcheck.ir.traversal import Node, children, is_expr, walk
 from modelcheck.ir.type_relations import unorderable_component
 from modelcheck.ir.values import Atom, scalars_in
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import depends_on_choice, may_choose
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import Span
 
 
 def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
@@ -36,7 +37,9 @@ def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Dia
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
         diagnostics += _find_leaks_in_places(call_graph.nodes(function))
-        consumed = {id(operand) for operand in _unordered_operands(call_graph.nodes(function))}
+        consumed = {
+            id(operand) for operand in _unordered_operands(function, call_graph.nodes(function))
+        }
         for expr in top_level_expressions(function):
             diagnostics += _find_order_leaks(expr, order_ignored=id(expr) in consumed)
             for node in walk(expr):
@@ -44,11 +47,19 @@ def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Dia
     return tuple(dict.fromkeys(diagnostics))
 
 
-def _unordered_operands(nodes: Iterable[Node]) -> Iterator[Expr]:
+def _is_marked(type_: ty.Type | None) -> bool:
+    return isinstance(type_, ty.ListType) and not type_.ordered
+
+
+def _unordered_operands(function: Function, nodes: Iterable[Node]) -> Iterator[Expr]:
     """Yield the operands of statements that pass on the lack of an order."""
     for node in nodes:
         match node:
             case Assign(LocalPlace(type=ty.ListType(ordered=False)), value):
+                yield value
+            case CallStmt(call, None | LocalPlace(type=ty.ListType(ordered=False))):
+                yield call
+            case Return(value) if value is not None and _is_marked(function.result):
                 yield value
             case For(iterable=iterable) if not has_defined_order(iterable):
                 yield iterable  # the iterations must commute
@@ -89,6 +100,11 @@ def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[Diagnostic
     match expr:
         case ex.Local(type=ty.ListType(ordered=False)) if not order_ignored:
             yield from _report_unordered_iterable(expr, [expr])
+        case ex.Call(callee, arguments):
+            if _is_marked(callee.result) and not order_ignored:
+                yield from _report_unordered_iterable(expr, [expr])
+            for parameter, argument in zip(callee.parameters, arguments, strict=True):
+                yield from _find_order_leaks(argument, order_ignored=_is_marked(parameter.type))
         case ex.Compare(ex.Relation.EQ | ex.Relation.NE, operand, ex.ListLiteral(())):
             yield from _find_order_leaks(operand, order_ignored=True)
         case ex.ListComprehension(element, generators):
@@ -155,20 +171,61 @@ def _find_leaks_in_generators(
 def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
     for iterable in iterables:
         if not has_defined_order(iterable):
-            # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
-            type_ = iterable.type
-            is_sortable = isinstance(type_, ty.SetType) and not unorderable_component(type_.element)
-            hint = "write `sorted(...)` around the set" if is_sortable else ""
-            yield checks.OrderDependentList(_describe_iterable(iterable), hint, span=expr.span)
+            yield _order_dependence(iterable, expr.span)
             return
 
 
+def _order_dependence(iterable: Expr, span: Span) -> checks.OrderDependentList:
+    """Return MC186, with the collection from which `iterable` has its lack of an order."""
+    source = _order_source(iterable)
+    name, hint = _name(source), ""
+    match source.type:
+        # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
+        case ty.SetType(key) if not unorderable_component(key):
+            hint = "write `sorted(...)` around the set"
+        case ty.MapType(key) | ty.BagType(key) if name and not unorderable_component(key):
+            hint = f"if any fixed order will do, take the keys from `sorted({name})`"
+        case ty.ListType() if name:
+            hint = f"if any fixed order will do, build `{name}` from a `sorted(...)` collection"
+        case _:
+            pass
+    return checks.OrderDependentList(_describe_iterable(source), hint, span=span)
+
+
+def _order_source(iterable: Expr) -> Expr:
+    parts: Iterable[Expr | None] = ()
+    match iterable:
+        case ex.Keys(part) | ex.MapValues(part) | ex.Items(part) | ex.Convert(part, ty.ListType()):
+            parts = [part]
+        case ex.ListComprehension(generators=generators):
+            parts = (generator.iterable for generator in generators)
+        case ex.Concat(left, right) | ex.Conditional(_, left, right):
+            parts = left, right
+        case ex.Call(callee) if _is_marked(callee.result):
+            parts = (node.value for node in walk(*callee.body) if isinstance(node, Return))
+        case _:
+            pass
+    return next((_order_source(x) for x in parts if x and not has_defined_order(x)), iterable)
+
+
+def _name(collection: Expr) -> str:
+    match collection:
+        case ex.FieldRead(name):
+            return f"self.{name}"
+        case ex.Attribute(_, name) | ex.Local(name) | ex.Constant(name) if name.isidentifier():
+            return name
+        case _:
+            return ""
+
+
 def _describe_iterable(iterable: Expr) -> str:
-    if isinstance(iterable, ex.Domain):
-        return f"the symmetric sort `{iterable.of.name}`"
-    if isinstance(iterable.type, ty.SetType | ty.MapType | ty.BagType):
-        return f"a {ty.show_type(iterable.type)}"
-    return "a set, dict or symmetric sort"
+    source = _order_source(iterable)
+    if isinstance(source, ex.Domain):
+        return f"the symmetric sort `{source.of.name}`"
+    name = _name(source)
+    if isinstance(source.type, ty.SetType | ty.MapType | ty.BagType):
+        return f"`{name}`" if name else f"a {ty.show_type(source.type)}"
+    return f"the collection that fills `{name}`" if name else "a set, dict or symmetric sort"
 
 
 def _check_key_collisions(expr: ex.MapComprehension) -> Iterator[Diagnostic]:

@@ -25,7 +25,7 @@ from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children_with_binders, walk
-from modelcheck.ir.types import RecordType
+from modelcheck.ir.types import ListType, RecordType
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.diagnostic import Diagnostic
@@ -181,6 +181,10 @@ def _format_iterable(loop: st.For) -> str:
             return f"self.{name}"
         case ex.Items(ex.FieldRead(name)):
             return f"self.{name}.items()"
+        case ex.Convert(operand, ListType()):
+            return _format_iterable(replace(loop, iterable=operand))
+        case ex.ListComprehension(generators=[generator]):
+            return _format_iterable(replace(loop, iterable=generator.iterable))
         case iterable:
             from modelcheck.ir.printer.expressions import show_expr  # only a diagnostic needs it
 

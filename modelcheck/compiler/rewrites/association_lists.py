@@ -56,40 +56,62 @@ def _has_ordered_dict(type_: Type | None) -> bool:
     return type_ is not None and any(map(_is_ordered_dict, nested_types(type_)))
 
 
-def _list_type(type_: Type) -> ty.ListType:
+def list_type(type_: Type) -> ty.ListType:
     table = cast("ty.MapType", type_)
     return ty.ListType(ty.tuple_type((table.key, table.value)), kind=ty.ListKind.ORDERED_DICT)
 
 
-def _pair_item(pair: Expr, index: int) -> Expr:
+def pair_item(pair: Expr, index: int) -> Expr:
     name, type_ = cast("ty.RecordType", pair.type).fields[index]
     return ir.Attribute(pair, name, type_, span=pair.span)
 
 
-def _index_of(pairs: Expr, key: Expr) -> Expr:
-    return ir.IndexOf(_keys(pairs), key, span=key.span)
+def index_of(pairs: Expr, key: Expr) -> Expr:
+    return ir.IndexOf(keys_of(pairs), key, span=key.span)
 
 
-def _keys(pairs: Expr) -> Expr:
+def keys_of(pairs: Expr) -> Expr:
     pair, generator = bind("the pair", pairs)
-    key = _pair_item(pair, 0)
+    key = pair_item(pair, 0)
     return ir.ListComprehension(key, (generator,), ty.ListType(key.type), span=pairs.span)
 
 
-def _merge(left: Expr, right: Expr, type_: ty.ListType) -> Expr:
+def view(node: ir.Keys | ir.MapValues | ir.Items, pairs: Expr) -> Expr:
+    """Build the same view of `pairs` as `node` is of its dict."""
+    pair, generator = bind("the pair", pairs)
+    key, value = pair_item(pair, 0), pair_item(pair, 1)
+    item = ir.MakeTuple((key, value), ty.TupleType((key.type, value.type)), span=node.span)
+    part = {ir.Keys: key, ir.MapValues: value, ir.Items: item}[type(node)]
+    return iterator(part, [generator], node.span)
+
+
+def as_map(pairs: Expr) -> Expr:
+    """Build the dict of `pairs`, which has no order."""
+    pair, generator = bind("the pair", pairs)
+    key, value = pair_item(pair, 0), pair_item(pair, 1)
+    type_ = ty.MapType(key.type, value.type)
+    return ir.MapComprehension(key, value, (generator,), type_, span=pairs.span)
+
+
+def with_pair(pairs: Expr, pair: Expr, type_: ty.ListType) -> Expr:
+    """Build `pairs` with `pair` in the position of its key, or else last."""
+    span, key = pair.span, pair_item(pair, 0)
+    return ir.Conditional(
+        ir.Membership(key, keys_of(pairs), span=span),
+        ir.Store(pairs, index_of(pairs, key), pair, type_, span=span),
+        ir.Concat(pairs, ir.ListLiteral((pair,), type_, span=span), type_, span=span),
+        type_,
+        span=span,
+    )
+
+
+def merge(left: Expr, right: Expr, type_: ty.ListType) -> Expr:
     """Build `left | right`: a known key keeps its position, and a new one goes last."""
     span = right.span
     first, second, result = (ir.Local(name, type_, span=span) for name in ("a", "b", "merged"))
     pair = ir.Local("pair", type_.element, span=span)
     place = st.LocalPlace("merged", type_, span=span)
-    key = _pair_item(pair, 0)
-    updated = ir.Conditional(
-        ir.Membership(key, _keys(result), span=span),
-        ir.Store(result, _index_of(result, key), pair, type_, span=span),
-        ir.Concat(result, ir.ListLiteral((pair,), type_, span=span), type_, span=span),
-        type_,
-        span=span,
-    )
+    updated = with_pair(result, pair, type_)
     loop = st.For((pair.name,), False, second, (st.Assign(place, updated, span=span),), span=span)
     body = (st.Assign(place, first, span=span), loop, st.Return(result, span=span))
     parameters = tuple(st.Parameter(local.name, type_, span=span) for local in (first, second))
@@ -114,7 +136,7 @@ class _Rewriter:
             case Refinement(function):
                 return replace(node, function=self.visit(function))
             case Field(type=ty.MapType(_, value) as type_) if not _has_ordered_dict(value):
-                return replace(node, type=_list_type(type_)) if type_.is_ordered else node
+                return replace(node, type=list_type(type_)) if type_.is_ordered else node
             case st.Function(body=body) | st.For(body=body):
                 node = replace(node, body=self._block(body))
             case st.If(_, then, otherwise):
@@ -122,8 +144,8 @@ class _Rewriter:
             case st.Assign(st.FieldPlace() | st.LocalPlace() as place, value) if self._is_listed(
                 read_place(place)
             ):
-                type_ = _list_type(erase_bounds(place.type))
-                stored = replace(place, type=_list_type(place.type))
+                type_ = list_type(erase_bounds(place.type))
+                stored = replace(place, type=list_type(place.type))
                 return replace(node, place=stored, value=self._pairs(value, type_))
             case _ if (read := self._read(node)) is not None:
                 return read
@@ -146,13 +168,7 @@ class _Rewriter:
             case ir.Keys(table) | ir.MapValues(table) | ir.Items(table) if _is_ordered_dict(
                 table.type
             ):
-                pair, generator = bind("the pair", self._as_pairs(table))
-                key, value = _pair_item(pair, 0), _pair_item(pair, 1)
-                item = ir.MakeTuple(
-                    (key, value), ty.TupleType((key.type, value.type)), span=node.span
-                )
-                part = {ir.Keys: key, ir.MapValues: value, ir.Items: item}[type(node)]
-                return iterator(part, [generator], node.span)
+                return view(node, self._as_pairs(table))
             case ir.Compare(_, left, right) if all(_is_ordered_dict(x.type) for x in (left, right)):
                 return replace(node, left=self._as_pairs(left), right=self._as_pairs(right))
             case ir.Convert(type=ty.MapType(is_ordered=True)):
@@ -166,15 +182,10 @@ class _Rewriter:
 
     def _without_order(self, node: object) -> object:
         """Rewrite an operand, reading an `OrderedDict` field as a plain dict."""
-        if not self._is_listed(node):
-            return self.visit(node)
-        pair, generator = bind("the pair", self._as_pairs(node))
-        key, value = _pair_item(pair, 0), _pair_item(pair, 1)
-        type_ = ty.MapType(key.type, value.type)
-        return ir.MapComprehension(key, value, (generator,), type_, span=node.span)
+        return as_map(self._as_pairs(node)) if self._is_listed(node) else self.visit(node)
 
     def _as_pairs(self, table: Expr) -> Expr:
-        return self._pairs(table, _list_type(erase_bounds(table.type)))
+        return self._pairs(table, list_type(erase_bounds(table.type)))
 
     def _pairs(self, table: Expr, type_: ty.ListType) -> Expr:
         """Return the pairs of a dict in insertion order, as a list of `type_`."""
@@ -189,24 +200,24 @@ class _Rewriter:
 
         match table:
             case ir.FieldRead() | ir.Local() if self._is_listed(table):
-                return replace(table, type=_list_type(table.type))
+                return replace(table, type=list_type(table.type))
             case _ if isinstance(table.type, ty.MapType) and table.type.frozen:
                 raise _unsupported(span)  # A `Map` sorts its keys.
             case ir.Convert(operand) if isinstance(operand.type, ty.MapType):
                 return self._pairs(operand, type_)
             case ir.MapLiteral(items):
-                return _merge(listed(), listed(*items), type_) if items else listed()
+                return merge(listed(), listed(*items), type_) if items else listed()
             case ir.MapComprehension(key, value, generators):
                 clauses = self.visit(generators)
                 added = ir.ListComprehension(pair(key, value), clauses, type_, span=span)
-                return _merge(listed(), added, type_)
+                return merge(listed(), added, type_)
             case ir.Merge(left, right):
-                return _merge(self._pairs(left, type_), self._pairs(right, type_), type_)
+                return merge(self._pairs(left, type_), self._pairs(right, type_), type_)
             case ir.Store(operand, key, value):
-                return _merge(self._pairs(operand, type_), listed((key, value)), type_)
+                return merge(self._pairs(operand, type_), listed((key, value)), type_)
             case ir.Removed(ir.FieldRead() | ir.Local() as operand, key):
                 pairs = self._pairs(operand, type_)
-                return ir.Removed(pairs, _index_of(pairs, self.visit(key)), type_, span=span)
+                return ir.Removed(pairs, index_of(pairs, self.visit(key)), type_, span=span)
             case ir.Conditional(test, then, otherwise):
                 branches = (self._pairs(branch, type_) for branch in (then, otherwise))
                 return ir.Conditional(
@@ -246,7 +257,7 @@ class _Rewriter:
                     yield st.Assign(
                         item, ir.Lookup(table, read_place(key), item.type, span=span), span=span
                     )
-                yield st.Assign(_rebased(place, entry, item), read_place(stored), span=span)
+                yield st.Assign(rebased(place, entry, item), read_place(stored), span=span)
                 updated = ir.Store(table, read_place(key), read_place(item), table_type, span=span)
                 yield st.Assign(entry.base, updated, span=span)
             case _:
@@ -260,7 +271,7 @@ def _entry(place: st.KeyPlace) -> st.KeyPlace:
     return _entry(place.base) if isinstance(place.base, st.KeyPlace) else place
 
 
-def _rebased(place: st.Place, old: st.Place, new: st.Place) -> st.Place:
+def rebased(place: st.Place, old: st.Place, new: st.Place) -> st.Place:
     if place is old or not isinstance(place, st.KeyPlace):
         return new
-    return replace(place, base=_rebased(place.base, old, new))
+    return replace(place, base=rebased(place.base, old, new))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias, TypeVar, cast
 
@@ -18,7 +18,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children, is_expr, replace_children, walk
 from modelcheck.ir.types import NONE, ListType, RecordType, SetType
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.frozen import frozen
 
 _T = TypeVar("_T")
@@ -186,14 +186,21 @@ def _permute_symmetric_combinations(node: Node) -> Node:
                 iterable = _permutations(clause, generators[index + 1 :], [result])
                 clauses[index] = replace(clause, iterable=iterable)
             return replace(node, generators=tuple(clauses))
-        case st.For(targets, unpack, iterable, body) if not any(
-            isinstance(child, st.Assign | st.CallStmt | st.Break | st.For) for child in walk(*body)
-        ):
+        case st.For(targets, unpack, iterable, body) if all(map(_is_repeatable, walk(*body))):
             return replace(
                 node, iterable=_permutations(ex.Generator(targets, unpack, iterable, ()), (), body)
             )
         case _:
             return node
+
+
+def _is_repeatable(node: Node) -> bool:
+    match node:
+        case st.Assign(st.LocalPlace(name), value):
+            # The order analysis reports a read of it in a later iteration, or after the loop.
+            return not uses_any_local(value, {name})
+        case _:
+            return not isinstance(node, st.Assign | st.CallStmt | st.Break | st.For)
 
 
 def _permutations(
@@ -356,15 +363,41 @@ def _item(whole: Hashable, index: int) -> Hashable:
 #         self.up.add(oneof(down))
 #
 # The order analysis treats a marked list as a bag: it may be tested, counted and chosen from.
+# The mark follows it through results, and into a copy of each helper that it is passed to.
 
 
-def _mark_unordered_lists(function: st.Function) -> st.Function:
-    """Return `function` with `ordered=False` in the types of such locals."""
+def _mark_unordered_lists(function: st.Function, given: Iterable[str] = ()) -> st.Function:
+    """Return `function` with `ordered=False` in the types of such lists, and of those `given`."""
     excluded = {parameter.name for parameter in function.parameters}
+    function = _mark(function, set(given))
     while names := set(_unordered_locals(function.body, in_unordered_loop=False)) - excluded:
         function = _mark(function, names)
         excluded |= names
+    results = (node.value for node in walk(*function.body) if isinstance(node, st.Return))
+    if isinstance(function.result, ListType) and any(map(_is_unordered_list, results)):
+        return replace(function, result=replace(function.result, ordered=False))
     return function
+
+
+def _is_unordered_list(value: Expr | None) -> bool:
+    return value is not None and isinstance(value.type, ListType) and not has_defined_order(value)
+
+
+def _mark_call(call: ex.Call) -> ex.Call:
+    callee = call.function
+    marked = {
+        parameter.name: replace(parameter, type=replace(parameter.type, ordered=False))
+        for parameter, argument in zip(callee.parameters, call.arguments, strict=True)
+        if isinstance(parameter.type, ListType)
+        and parameter.type.ordered
+        and _is_unordered_list(argument)
+    }
+    if marked:
+        parameters = tuple(marked.get(parameter.name, parameter) for parameter in callee.parameters)
+        callee = _mark_unordered_lists(replace(callee, parameters=parameters), marked)
+    if isinstance(callee.result, ListType) and not callee.result.ordered:
+        return replace(call, function=callee, type=callee.result)
+    return replace(call, function=callee)
 
 
 def _unordered_locals(body: tuple[Stmt, ...], *, in_unordered_loop: bool) -> Iterator[str]:
@@ -374,7 +407,9 @@ def _unordered_locals(body: tuple[Stmt, ...], *, in_unordered_loop: bool) -> Ite
                 in_unordered_loop and name == extended
             ):
                 yield name
-            case st.Assign(st.LocalPlace(name, ListType()), value) if not has_defined_order(value):
+            case st.Assign(st.LocalPlace(name, ListType()), value) | st.CallStmt(
+                value, st.LocalPlace(name, ListType())
+            ) if not has_defined_order(value):
                 yield name
             case st.If(_, then, otherwise):
                 yield from _unordered_locals(then + otherwise, in_unordered_loop=in_unordered_loop)
@@ -392,6 +427,8 @@ def _mark(function: st.Function, names: set[str]) -> st.Function:
                 name in names
             ):
                 return replace(node, type=replace(type_, ordered=False))
+            case ex.Call():
+                return _mark_call(cast("ex.Call", replace_children(node, visit)))
             case _:
                 return replace_children(node, visit)
 

@@ -97,7 +97,9 @@ def to_declared_value(obj: PyObject, type_: Type) -> Value:
                     to_declared_value(parts[key], field_type) for key, field_type in fields
                 )
                 return val.Record(name, tuple(key for key, _ in fields), values)
-            case ty.ListType(ty.RecordType(_, ((_, key), (_, item)))) if is_a(obj, OrderedDict):
+            case ty.ListType(
+                ty.RecordType(_, ((_, key), (_, item))), kind=ty.ListKind.ORDERED_DICT
+            ) if is_a(obj, dict):
                 return tuple(
                     val.make_tuple_value((to_declared_value(k, key), to_declared_value(v, item)))
                     for k, v in obj.items()

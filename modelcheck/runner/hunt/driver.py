@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.native.jit.tiered_compilation import SharedCode
     from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.limits import ProgressObserver
+    from modelcheck.runner.hunt.accelerated_jobs import AcceleratedJobs
     from modelcheck.runner.hunt.native_jobs import NativeJobs
     from modelcheck.runner.spec_loading import PreparedSpec
 
@@ -133,17 +134,24 @@ class Hunt:
         self.goals |= IMPLICIT_CLAIMS.keys() & (names or ())
         self._implicit = {*IMPLICIT_CLAIMS} if names is None else {ClaimKind.EVALUATION.value}
         self.slowdowns: tuple[Slowdown, ...] = ()
-        self.runner = runner = self._select_runner(spec, engine, shared)
-        self.schedule = Schedule(seed, runner.strategies, runner.first_budget, runner.max_budget)
+        self.runner = self._select_runner(spec, engine, shared)
+        self.schedule = self._new_schedule()
         self.total = Tally()
         self.next_job = 0
         self._shortened: set[str] = set()
 
     def _select_runner(
         self, spec: PreparedSpec, engine: EngineOptions, shared: SharedCode | None
-    ) -> PythonJobs | NativeJobs:
+    ) -> PythonJobs | NativeJobs | AcceleratedJobs:
         program, names = self._program, self._names
         python = PythonJobs(program, names, self._temporal)
+        if accelerator := engine_selection.find_accelerator(spec, engine):
+            from modelcheck.runner.hunt.accelerated_jobs import accelerated_jobs  # loads LLVM
+
+            return (
+                accelerated_jobs(program, accelerator, names, self._temporal, engine, shared)
+                or python
+            )
         if engine.engine is Engine.PYTHON or spec.loaded.reasons:
             return python
         if unavailable := engine_selection.native_unavailable_reason():
@@ -163,6 +171,10 @@ class Hunt:
                 cause = engine_selection.fallback_cause(unsupported, spec, engine)
         self.slowdowns = (Slowdown(cause, (Effect.PYTHON_ENGINE,)),)
         return python
+
+    def _new_schedule(self) -> Schedule:
+        runner = self.runner
+        return Schedule(self._seed, runner.strategies, runner.first_budget, runner.max_budget)
 
     @property
     def violated(self) -> list[str]:
@@ -184,7 +196,12 @@ class Hunt:
         if not seeks_covers:
             targets = Targets(goals.difference(self.covers))
         targets = targets.without(self.total.findings)
-        self.next_job += self.runner.run(map(self.schedule.job, numbers), targets, self.total, poll)
+        finished = self.runner.run(map(self.schedule.job, numbers), targets, self.total, poll)
+        if finished is None:  # An accelerator hands over to the Python tier.
+            self.runner, self.next_job = PythonJobs(self._program, self._names, self._temporal), 0
+            self.schedule = self._new_schedule()
+        else:
+            self.next_job += finished
 
     def shorten(self, poll: Callable[[], None]) -> None:
         """Shrink the trace to each new goal, and hunt again below its length while that pays."""
@@ -309,12 +326,13 @@ def run_hunt(
     start, deadline = time.monotonic(), Deadline.start(options.limits, observer)
     engine_selection.require_engine(spec, engine)
     keep(verdicts.Method.HUNT)
-    announce_python_tier(spec, observer, is_exhaustive=False)
     try:
         hunt = deadline.run_with_limits(partial(Hunt, spec, options.properties, engine, seed))
     except STOP_EXCEPTIONS as error:
         result = empty_result(spec.program, options, stop_reason(error))
         return replace(result, method=verdicts.Method.HUNT, seed=seed)
+    if isinstance(hunt.runner, PythonJobs):
+        announce_python_tier(spec, observer, is_exhaustive=False)
 
     def progress(seconds: float) -> StageProgress:
         stage = f"hunting: {hunt.total.steps:,} steps, depth {hunt.total.depth}"

@@ -44,6 +44,10 @@ class Forms(Spec):
 """
 
 FORMS: Final = {
+    "copies": [
+        "saved = self.e.copy()\nself.n = int(saved == self.d)",
+        "self.n = int([self.d] == [self.e])",
+    ],
     "updates": [
         "self.d[self.n] = oneof([7, 8])",
         "self.d.move_to_end(self.n % 3)",
@@ -97,8 +101,6 @@ def test_a_form_raises_where_cpython_does(form: str, tmp_path: Path) -> None:
     "form",
     [
         "self.d = {}",
-        "saved = self.e.copy()\nself.n = int(saved == self.d)",
-        "self.n = int([self.d] == [self.e])",
         "self.n = int((self.d | {}) == self.e)",
         "self.n = int((self.d if self.n else {}) == self.e)",
         "for k in {4, 5}:\n    self.d[k] = 0",

@@ -221,11 +221,11 @@ _THOROUGH = {
             f"self.d[0][n] = 1;;{_SINGLETON[1]}",
             f"{_LAST};;for k in self.d[0]:;;    self.d[0][k] = 0",
         ),
-        "python",
+        "native",
     ),
     "a constant dict": (
         _spec(*_SET, "for k in {2: 0, 1: 0}:;;    self.x = k"),
-        "python",
+        "native",
     ),
     "a choice after the loop": (_spec(*_SINGLETON, f"{_LAST};;self.x = oneof([0, 1])"), "python"),
     "a length bound that only the tier checks": (

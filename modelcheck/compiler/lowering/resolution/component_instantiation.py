@@ -399,6 +399,14 @@ def _evaluate(node: ast.expr, site: _InstantiationSite) -> object:
 def _may_observe_order(argument: ast.expr, scope: Scope) -> bool:
     """Return whether an argument may iterate, which the compiler does in an order of its own."""
     names = {**vars(builtins), **scope.unit.namespace}
+    modules = scope.context.loaded.local_modules()
+    if not isinstance(argument, ast.Name | ast.Constant | ast.Attribute) and any(
+        isinstance(node, ast.FunctionDef) and node.name.endswith("__") and "init__" not in node.name
+        for module in modules
+        if not is_component_module(module.name)
+        for node in ast.walk(module.tree)
+    ):
+        return True  # An operator may call that special method.
     for node in ast.walk(argument):
         match node:
             case ast.Call(ast.Name(name)) if any(names.get(name) is f for f in _IGNORING_ORDER):

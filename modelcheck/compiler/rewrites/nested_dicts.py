@@ -1,0 +1,410 @@
+"""Store all dicts of some types as association lists, at any depth: a type-directed translation.
+
+    node.hits[k]              node.hits[keys(node.hits).index(k)][1]
+    node == other             compares copies whose plain dicts are sorted by key
+
+A dict of such a type is *listed*.  It keeps its insertion order through attributes, containers,
+arguments and results.  Any other dict has none, and the order analysis, which must run on the
+result, reports whatever still needs it.  Like `association_lists.py`, this assumes value semantics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from itertools import count
+from typing import Final, TypeVar, cast
+
+from modelcheck.compiler.lowering.core.access_paths import read_place, steps
+from modelcheck.compiler.lowering.core.builders import bind
+from modelcheck.compiler.rewrites import association_lists as lists
+from modelcheck.compiler.rewrites.ordered_dicts import is_fallible_search
+from modelcheck.ir import expr as ex
+from modelcheck.ir import stmt as st
+from modelcheck.ir import types as ty
+from modelcheck.ir.expr import Expr
+from modelcheck.ir.iteration_order import has_defined_order
+from modelcheck.ir.module import Module
+from modelcheck.ir.traversal import children, expand_statements, is_expr, map_parts, walk
+from modelcheck.ir.type_relations import erase_bounds, nested_types, union_members
+from modelcheck.ir.types import Type
+from modelcheck.ir.values import MapValue, Record, Value, make_tuple_value
+from modelcheck.loader.errors.checks import OrderDependentList
+from modelcheck.passes.effects import block_effects
+from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.fallible_searches import fallible_loops
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import Span
+
+_T = TypeVar("_T")
+VIEWS: Final = (ex.Keys, ex.MapValues, ex.Items)
+
+
+def _unknown_order(span: Span, what: str, instead: str = "") -> SpecError:
+    """Return the error (MC186) for a dict whose order compiled code cannot keep."""
+    return SpecError(OrderDependentList(what, instead, span=span))
+
+
+class DictLister:
+    """Translates a module.  Raises: `SpecError` where an order or a dict's class is unknown."""
+
+    def __init__(self, is_chosen: Callable[[ty.MapType], bool] | None = None) -> None:
+        """List each `OrderedDict`.  Only an accelerator, whose steps may fail, can choose more."""
+        self._is_chosen = is_chosen
+        self._results: dict[int, tuple[object, object]] = {}
+        self._names = (f"the dict part {number}" for number in count())
+
+    def is_listed(self, type_: Type) -> bool:
+        if not isinstance(type_, ty.MapType) or type_.frozen:
+            return False
+        return type_.is_ordered or (self._is_chosen is not None and self._is_chosen(type_))
+
+    def _has_listed(self, type_: Type) -> bool:
+        return any(map(self.is_listed, nested_types(type_)))
+
+    def visit(self, node: _T) -> _T:
+        """Return the translation of a module or any part of one, such as a type."""
+        if id(node) not in self._results:
+            self._results[id(node)] = node, self._rewrite(node)
+        return cast("_T", self._results[id(node)][1])
+
+    def _parts(self, node: _T) -> _T:
+        return cast("_T", map_parts(node, self.visit, with_types=True))
+
+    def _rewrite(self, node: object) -> object:
+        match node:
+            case ty.MapType() if self.is_listed(node):
+                return lists.list_type(self._parts(node))
+            case st.Function():
+                for value, target in _flows(node):
+                    self._check_flow(value, target)
+                return self._parts(replace(node, body=expand_statements(node.body, self._expand)))
+            case st.For() if is_fallible_search(node):
+                return self._search(node)
+            case ex.Quantified(generators=clauses) if fallible_loops(node):
+                return replace(self._parts(node), generators=tuple(map(self._search, clauses)))
+            case ex.Constant() | ex.Literal() if self._has_listed(node.type):
+                value = self._constant(node.value, node.type, node)
+                return ex.Literal(value, self.visit(node.type), span=node.span)
+            case ex.ListComprehension(type=ty.IterableType(ordered=False)):
+                items = self._parts(node)
+                return replace(items, type=replace(items.type, ordered=has_defined_order(items)))
+            case ex.MapLiteral() | ex.MapComprehension() | ex.Merge() | ex.Convert() if (
+                self.is_listed(node.type)
+            ):
+                return self._pairs(node)
+            case ex.Merge(left, right):
+                return replace(self._parts(node), left=self._map(left), right=self._map(right))
+            case _:
+                return self._operation(node) or self._comparison(node) or self._parts(node)
+
+    def _check_flow(self, value: Expr, target: Type) -> None:
+        """Check that no dict changes its class or representation by being stored or passed."""
+
+        def kinds(type_: Type) -> set[tuple[bool, bool]]:
+            tables = (part for part in nested_types(type_) if isinstance(part, ty.MapType))
+            return {(table.is_ordered, self.is_listed(table)) for table in tables}
+
+        if value.type is not target and not kinds(value.type) <= kinds(target):
+            what = f"this {ty.show_type(value.type)}, which is used as {ty.show_type(target)}"
+            raise _unknown_order(value.span, what, "declare both with the same class of dict")
+
+    def _operation(self, node: object) -> Expr | None:
+        """Translate an operation on a listed dict, if this is one."""
+        match node:
+            case ex.Keys(table) | ex.MapValues(table) | ex.Items(table) if self.is_listed(
+                table.type
+            ):
+                return lists.view(node, self.visit(table))
+            case ex.Membership(key, table) if self.is_listed(table.type):
+                return replace(self._parts(node), container=lists.keys_of(self.visit(table)))
+            case ex.Convert(table) if self.is_listed(table.type):
+                is_map = isinstance(node.type, ty.MapType | ty.BagType)
+                source = self._map(table) if is_map else lists.keys_of(self.visit(table))
+                return replace(self._parts(node), operand=source)
+            case (
+                ex.Lookup(table, key)
+                | ex.Removed(table, key)
+                | ex.GetOr(table, key)
+                | ex.Store(table, key)
+            ) if self.is_listed(table.type):
+                # Each operand is evaluated once, and in order.
+                operands = [self.visit(child) for child in children(node) if is_expr(child)]
+                names = [ex.Local(next(self._names), x.type, span=key.span) for x in operands]
+                result = _keyed_operation(self._parts(node), *names)
+                for local, operand in reversed([*zip(names, operands, strict=True)]):
+                    result = ex.Let(local.name, operand, result, result.type, span=node.span)
+                return result
+            case _:
+                return None
+
+    def _comparison(self, node: object) -> Expr | None:
+        """Translate a test of equality, which ignores the order of plain dicts, if this is one."""
+        if not isinstance(node, ex.Compare | ex.Membership | ex.CountOf | ex.IndexOf):
+            return None
+        operands = [child for child in children(node) if is_expr(child)]
+        tables = [[x for x in nested_types(y.type) if isinstance(x, ty.MapType)] for y in operands]
+        if not all(tables) or not any(self._has_listed(operand.type) for operand in operands):
+            return None
+        if len({table.is_ordered for table in tables[0] if self.is_listed(table)}) > 1:
+            raise _unknown_order(node.span, "a value with both a dict and an `OrderedDict`")
+        self._check_flow(operands[0], operands[1].type)
+        self._check_flow(operands[1], operands[0].type)
+        copies = {id(x): self.visit(self.sort_dicts(x, 0, lambda *_: 0)) for x in operands}
+        return cast("Expr", map_parts(node, lambda part: copies.get(id(part), part)))
+
+    def _search(self, loop: st.For | ex.Generator) -> st.For | ex.Generator:
+        """Translate a search.  That of a plain dict gets no order: see `is_fallible_search`."""
+        view = loop.iterable
+        if not isinstance(view, VIEWS) or getattr(view.operand.type, "is_ordered", False):
+            return self._parts(loop)
+        unordered = replace(self._parts(view), operand=self._map(view.operand))
+        return replace(self._parts(loop), iterable=unordered)
+
+    def _map(self, table: Expr) -> Expr:
+        return lists.as_map(self.visit(table)) if self.is_listed(table.type) else self.visit(table)
+
+    def _pairs(self, table: Expr) -> Expr:
+        """Return the pairs of a dict, listed or not, in insertion order."""
+        if not isinstance(table.type, ty.MapType) or table.type.frozen:
+            raise _unknown_order(table.span, f"a {ty.show_type(table.type)}")
+        span, type_ = table.span, lists.list_type(self._parts(erase_bounds(table.type)))
+        record, empty = cast("ty.RecordType", type_.element), ex.ListLiteral((), type_, span=span)
+        match table:
+            case ex.Convert(operand):
+                return self._pairs(operand)
+            case ex.Merge(left, right):
+                return lists.merge(self._pairs(left), self._pairs(right), type_)
+            case ex.MapLiteral(items):
+                pairs = tuple(ex.MakeRecord(self.visit(item), record, span=span) for item in items)
+                added: Expr = replace(empty, elements=pairs)
+                return lists.merge(empty, added, type_) if len(items) > 1 else added
+            case ex.MapComprehension(key, value, clauses):
+                pair = ex.MakeRecord(self.visit((key, value)), record, span=span)
+                added = ex.ListComprehension(pair, self.visit(clauses), type_, span=span)
+                return added if _has_distinct_keys(table) else lists.merge(empty, added, type_)
+            case _ if self.is_listed(table.type):
+                return self.visit(table)
+            case _:
+                return self._pairs(self._map_values(table, lambda value: value))
+
+    def _constant(self, value: Value, type_: Type, source: ex.Constant | ex.Literal) -> Value:
+        if not self._has_listed(type_) or not isinstance(value, MapValue | Record | tuple):
+            return value
+        # Any other may have been computed by the interpreter, which sorts dicts.
+        is_written = isinstance(source, ex.Constant) and source.given_in is None
+        match value, type_:
+            case MapValue(), ty.MapType(_, item) if is_written or len(value) <= 1:
+                pairs = [(key, self._constant(value[key], item, source)) for key in value.as_given]
+                is_listed = self.is_listed(type_)
+                return tuple(map(make_tuple_value, pairs)) if is_listed else MapValue(pairs)
+            case Record(name, labels, values), ty.RecordType(_, fields):
+                parts = zip(values, dict(fields).values(), strict=True)
+                return Record(name, labels, tuple(self._constant(*part, source) for part in parts))
+            case tuple(), ty.ListType(element):
+                return tuple(self._constant(part, element, source) for part in value)
+            case _:
+                raise _unknown_order(source.span, f"a constant {ty.show_type(type_)}")
+
+    # --- Rewrites that come before the translation, and keep the types.
+
+    def _expand(self, statement: st.Stmt) -> list[st.Stmt]:
+        match statement:
+            case st.Assign(st.KeyPlace() as place) | st.CallStmt(_, st.KeyPlace() as place):
+                return self._store(statement, place)
+            case st.For(iterable=ex.Items(table) | ex.MapValues(table)) if self.is_listed(
+                table.type
+            ):
+                return [self._with_live_values(statement, table)]
+            case _:
+                return [statement]
+
+    def _store(self, statement: st.Assign | st.CallStmt, place: st.KeyPlace) -> list[st.Stmt]:
+        """Replace a store into an entry of a listed dict by one of the whole dict."""
+        entries = (step for step in steps(place) if isinstance(step, st.KeyPlace))
+        for entry in entries:
+            if any(map(self.is_listed, union_members(entry.base.type))):
+                break
+        else:
+            return [statement]
+        span, lookup = statement.span, read_place(entry)
+        if not isinstance(lookup, ex.Lookup) or may_choose(lookup):
+            raise _unknown_order(span, "this dict", "assign the key to a local first")
+        value, item = (
+            st.LocalPlace(next(self._names), erase_bounds(part.type), span=span)
+            for part in (place, entry)
+        )
+        body: list[st.Stmt] = [
+            replace(statement, result=value)
+            if isinstance(statement, st.CallStmt)
+            else st.Assign(value, statement.value, span=span)
+        ]
+        if entry is not place:
+            inner = st.Assign(lists.rebased(place, entry, item), read_place(value), span=span)
+            body += (st.Assign(item, lookup, span=span), *self._expand(inner))
+            value = item
+        type_ = cast("ty.MapType", erase_bounds(lookup.operand.type))
+        updated = ex.Store(lookup.operand, entry.key, read_place(value), type_, span=span)
+        return [*body, st.Assign(entry.base, updated, span=span)]
+
+    def _with_live_values(self, loop: st.For, table: Expr) -> st.For:
+        """Make a loop fail at a value that has changed: CPython would read the new one."""
+        effects, span = block_effects(loop.body), loop.iterable.span
+        if not any(
+            (isinstance(node, ex.FieldRead | ex.Call) and effects.fields)
+            or (isinstance(node, ex.Local) and node.name in effects.locals)
+            for node in walk(table)
+        ):
+            return loop
+        is_items = isinstance(loop.iterable, ex.Items)
+        if self._is_chosen is None or loop.unpack != is_items or may_choose(table):
+            what = "a dict whose values the loop may change"
+            raise _unknown_order(span, what, "loop over its keys, and look each value up")
+        names = loop.targets if is_items else (next(self._names), *loop.targets)
+        key, value, clause = _bind_items(table, *names)
+        live = ex.Lookup(table, key, value.type, span=span)
+        # The comparison must see the order of inner dicts, so it is translated as it stands.
+        is_stale = ex.Compare(ex.Relation.NE, live, value, span=span)
+        self._results[id(is_stale)] = is_stale, self._parts(is_stale)
+        test = st.If(is_stale, (st.Fail("a value has changed", span=span),), (), span=span)
+        return st.For(names, True, clause.iterable, (test, *loop.body), span=loop.span)
+
+    def _map_values(self, table: Expr, change: Callable[[Expr], Expr]) -> ex.MapComprehension:
+        key, value, clause = _bind_items(table, next(self._names), next(self._names))
+        type_ = cast("ty.MapType", table.type)
+        return ex.MapComprehension(key, change(value), (clause,), type_, span=table.span)
+
+    def sort_dicts(self, value: Expr, mask: int, own_mask: Callable[[str, str], int]) -> Expr:
+        """Return `value` with the listed dicts sorted whose order the order mask does not keep.
+
+        `own_mask` gives the mask of a record's attribute.  If none is sorted, return `value`.
+        """
+        type_, span = value.type, value.span
+        tables = masked_types(type_, mask, own_mask)
+        if not any(self.is_listed(table) and not is_kept for table, is_kept in tables):
+            return value
+        if may_choose(value):
+            raise _unknown_order(span, "a dict that is chosen and compared")
+
+        def inner(part: Expr, own: int = 0) -> Expr:
+            return self.sort_dicts(part, mask >> 1 | own, own_mask)
+
+        match type_:
+            case ty.MapType(key_type, item) if self.is_listed(type_) and not mask & 1:
+                keys = ex.Keys(value, ty.IterableType(key_type, ordered=False), span=span)
+                ascending = ex.Sorted(keys, False, ty.ListType(key_type), span=span)
+                key, clause = bind(next(self._names), ascending)
+                entry = inner(ex.Lookup(value, key, item, span=span))
+                return ex.MapComprehension(key, entry, (clause,), type_, span=span)
+            case ty.MapType():
+                return self._map_values(value, inner)
+            case ty.ListType() | ty.IterableType():
+                element, clause = bind(next(self._names), value)
+                return ex.ListComprehension(inner(element), (clause,), type_, span=span)
+            case ty.RecordType(name, fields):
+                parts = (ex.Attribute(value, *field, span=span) for field in fields)
+                values = tuple(inner(part, own_mask(name, part.name)) for part in parts)
+                return ex.MakeRecord(values, type_, span=span)
+            case ty.UnionType(members):
+                result = value
+                for member in filter(self._has_listed, members):
+                    copy = self.sort_dicts(ex.Narrow(value, member, span=span), mask, own_mask)
+                    test = ex.IsInstance(value, (member,), span=span)
+                    result = ex.Conditional(test, copy, result, type_, span=span)
+                return result
+            case _:
+                raise _unknown_order(span, f"a dict in a {ty.show_type(type_)}")
+
+
+def can_list_state(module: Module, lister: DictLister) -> bool:
+    """Return whether the engines can convert the fields' listed dicts to and from objects."""
+    for type_ in (part for field in module.fields for part in nested_types(field.type)):
+        if isinstance(type_, ty.UnionType):
+            members = lister.visit(type_).options
+            has_two_lists = sum(isinstance(member, ty.ListType) for member in members) > 1
+            if has_two_lists and any(map(lister.is_listed, type_.options)):
+                return False
+        elif not ty.is_mutable(type_) and any(map(lister.is_listed, nested_types(type_))):
+            return False
+    return True
+
+
+def masked_types(
+    type_: Type, mask: int, own_mask: Callable[[str, str], int]
+) -> Iterator[tuple[Type, bool]]:
+    """Yield each type within `type_`, and whether the tier keeps the order of a dict there."""
+    match type_:
+        case ty.MapType(is_ordered=True) | ty.ListType(kind=ty.ListKind.ORDERED_DICT):
+            yield from ((part, True) for part in nested_types(type_))
+            return
+        case ty.UnionType(members):
+            parts = [(member, mask) for member in members]
+        case ty.RecordType(name, fields):
+            parts = [(part, mask >> 1 | own_mask(name, label)) for label, part in fields]
+        case ty.MapType(key, value):
+            parts = [(key, mask >> 1), (value, mask >> 1)]
+        case ty.TupleType(items):
+            parts = [(item, mask >> 1) for item in items]
+        case ty.ListType(item) | ty.SetType(item) | ty.BagType(item) | ty.IterableType(item):
+            parts = [(item, mask >> 1)]
+        case _:
+            return
+    yield type_, bool(mask & 1)
+    for part, inner in parts:
+        yield from masked_types(part, inner, own_mask)
+
+
+def _keyed_operation(node: Expr, pairs: Expr, key: Expr, *values: Expr) -> Expr:
+    span, type_ = node.span, cast("ty.ListType", pairs.type)
+    index, has_key = lists.index_of(pairs, key), ex.Membership(key, lists.keys_of(pairs), span=span)
+    found = lists.pair_item(ex.Index(pairs, index, type_.element, span=span), 1)
+    match node:
+        case ex.GetOr():
+            return ex.Conditional(has_key, found, values[0], node.type, span=span)
+        case ex.Removed():
+            return ex.Removed(pairs, index, type_, span=span)
+        case ex.Store(type=ty.ListType(ty.RecordType() as record) as result):
+            return lists.with_pair(pairs, ex.MakeRecord((key, *values), record, span=span), result)
+        case _:
+            return found
+
+
+def _bind_items(table: Expr, *names: str) -> tuple[ex.Local, ex.Local, ex.Generator]:
+    span, type_ = table.span, cast("ty.MapType", table.type)
+    key, value = (
+        ex.Local(names[0], type_.key, span=span),
+        ex.Local(names[1], type_.value, span=span),
+    )
+    items = ty.IterableType(ty.TupleType((key.type, value.type)), ordered=False)
+    return key, value, ex.Generator(names, True, ex.Items(table, items, span=span), (), span=span)
+
+
+def _has_distinct_keys(table: ex.MapComprehension) -> bool:
+    match table.key, table.generators:
+        case ex.Local(name), [
+            ex.Generator([target], False, ex.Keys() | ex.Sorted(ex.Keys()) | ex.Domain())
+            | ex.Generator([target, _], True, ex.Items())
+        ]:
+            return name == target
+        case _:
+            return False
+
+
+def _flows(function: st.Function) -> Iterator[tuple[Expr, Type]]:
+    """Yield each value that is stored, passed or returned, with the type that receives it."""
+    for node in walk(*function.body):
+        match node:
+            case st.Assign(place, value) | st.CallStmt(value, place) if place is not None:
+                yield value, place.type
+            case st.Return(value) if value is not None and function.result is not None:
+                yield value, function.result
+            case ex.Call(callee, arguments):
+                yield from zip(arguments, (x.type for x in callee.parameters), strict=True)
+            case ex.MakeRecord(values, record):
+                yield from zip(values, dict(record.fields).values(), strict=True)
+            case ex.GetOr(default=value):
+                yield value, node.type
+            case ex.Conditional() | ex.ListLiteral() | ex.MapLiteral() | ex.Concat() | ex.Store():
+                yield from ((part, node.type) for part in children(node) if is_expr(part))
+            case _:
+                pass
