@@ -150,18 +150,9 @@ def test_a_list_whose_order_or_length_would_change_is_not_compiled(use: str) -> 
     assert _prepare(_spec(use, members)).loaded.order_dependent_file is not None
 
 
-@pytest.mark.parametrize(
-    ("use", "old", "new"),
-    [
-        (
-            "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]",
-            "list(votes)",
-            "sorted(votes)",
-        ),
-        ("self.x = min(self.box.d, key=lambda k: k % 2, default=0)", "k % 2", "(k % 2, k)"),
-    ],
-)
-def test_the_rewrite_in_a_help_compiles(use: str, old: str, new: str) -> None:
+def test_the_rewrite_for_the_order_of_a_counter_compiles() -> None:
+    use = "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]"
+    old, new = "list(votes)", "sorted(votes)"
     assert any(new in reason.help for reason in _prepare(_spec(use)).loaded.reasons)
     assert not _prepare(_spec(use.replace(old, new))).loaded.reasons
 

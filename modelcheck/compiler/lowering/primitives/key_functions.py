@@ -93,8 +93,6 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
     hint = "two elements may have the same key, and then their order decides"
     if isinstance(iterable.type, ty.SetType):  # the Python tier rejects a dependence on its order
         hint = _tie_hint(name, body, element, node, scope)
-    elif unorderable_component(element) is None:
-        hint = f"if any fixed order will do, {_tie_hint(name, body, element, node, scope)}"
     what = f"`{ast.unparse(node.args[0])}`" if node.args else format_type_with_article(items.type)
     raise LoweringError(OrderDependentList(what, hint, span=scope.span(node)))
 
