@@ -40,7 +40,8 @@ class OverlappingRecords(NotCompilable):
 
     code = "MC205"
     message_template = (
-        "`{left}` and `{right}` can compare equal, because a `NamedTuple` ignores its class"
+        "`{left}` and `{right}` can compare equal, because a `NamedTuple` ignores its class; "
+        "a `@dataclass(frozen=True)` does not"
     )
 
     left: str

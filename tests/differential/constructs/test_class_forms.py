@@ -25,7 +25,7 @@ from abc import ABC, abstractmethod
 from collections import namedtuple
 from dataclasses import InitVar, dataclass, field, replace
 from enum import StrEnum
-from typing import Generic, Literal, NamedTuple, TypeVar
+from typing import Generic, Literal, Protocol, TypeVar
 from modelcheck import Spec, action, invariant, oneof, require
 
 class Node:
@@ -264,15 +264,31 @@ box = Box()
 --
 self.box.x = k + 1  #!
 """,
-    "declare `b`": """
+    "is generic": """
+T = TypeVar("T")
 @dataclass
-class Box:
-    a: int
-    «→b: int = field(init=False)»
-    def __post_init__(self): self.b = self.a + 1  #!
+class Box«(Generic[T])→»:
+    a: «T→int»
+--
+box: Box«[int]→» = Box(0)  #!
+--
+self.box.a = k
+""",
+    "by value: ACK, SYN": """
+class Code(StrEnum):
+    «SYN = "syn"; ACK = "ack"→ACK = "ack"; SYN = "syn"»
 --
 --
-self.n = Box(k).b
+self.n = min((Code.SYN, 2), (Code.ACK, k))[1]  #!
+""",
+    "from `abc.ABC`": """
+class Turning(«Protocol→ABC»):
+    def turn(self, k): ...
+class Sub(Node«→, Turning»): ...
+--
+node: Turning = Sub()  #!
+--
+self.node.turn(k)
 """,
     "with every argument": """
 @dataclass

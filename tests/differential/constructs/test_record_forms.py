@@ -184,6 +184,7 @@ FORMS: Final = {
         "require(self.n)\nself.r = self.m.COST + 10 * self.m.cost()",
         "require(self.n)\nself.r = oneof(self.m.PORTS) + sum(self.m.SLOTS)",
         "self.r = oneof([Ping(1), Pong(2)]).COST + Undecorated.LIMIT",
+        "self.r = Undecorated().LIMIT",
     ],
     "handlers": [
         CATCH.format("self.queue.remove(self.n)") + "\nelse:\n    self.r = 1",
@@ -223,7 +224,6 @@ REFUSED: Final = [
     "Ping.PORTS.append(3)",
     "ports = [Ping(0)][self.n].PORTS\nports.append(3)",
     "self.r = SHADOWED.LIMIT",
-    "self.r = Undecorated().LIMIT",
     "self.r = Seeded(1).n",
     "self.row[self.name] = 1",
     'k = "old"\nk = self.name\nself.row[k] = 1',

@@ -7,6 +7,7 @@ from dataclasses import is_dataclass, replace
 from functools import partial
 from inspect import isabstract
 from itertools import chain
+from types import FunctionType
 from typing import Final, cast, is_typeddict
 
 from modelcheck.compiler.lowering.calls import helper_calls, recursion
@@ -191,6 +192,15 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
             return lower_method_call(node, function, scope)
         if owner is dict and function.attr == "fromkeys":
             return lower_fromkeys(node, scope, expected)
+        if (
+            node.args
+            and isinstance(getattr(owner, function.attr, None), FunctionType)
+            and scope.context.loaded.local_module(owner.__module__)
+        ):
+            hint = f"call it on the object, or as `super().{function.attr}(...)` in an override"
+            raise LoweringError(
+                expressions.UnsupportedCall(ast.unparse(function), hint, span=scope.span(node))
+            )
     elif isinstance(function, ast.Name) and (name := function.id) not in scope.locals:
         member = name_resolution.suggest_self_member(name, scope)
         hint = (

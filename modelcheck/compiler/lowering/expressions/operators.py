@@ -531,12 +531,16 @@ def check_orderable(type_: Type, expr: Expr) -> None:
             hint = f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"
         case ty.IterableType():
             hint = "wrap it in `set(...)`, or `sorted(...)`"
+        case ty.EnumType(members=members, values=values) if values:
+            order = ", ".join(name for _, name in sorted(zip(values, members, strict=True)))
+            hint = f"unless a loop needs their order, declare its members by value: {order}"
         case ty.EnumType():
             hint = "derive it from `IntEnum`, with increasing values (`from enum import IntEnum`)"
         case _:
             hint = "compare integers, strings, ordered sorts, or records and lists of these"
     # Tuples are compared lexicographically, so CPython may never reach an unordered item.
     is_sort, is_enum = isinstance(type_, ty.SortType), isinstance(type_, ty.EnumType)
+    is_enum |= isinstance(unorderable, ty.EnumType) and bool(unorderable.values)
     found = format_type(unorderable)
     raise LoweringError(
         typing.NotOrdered(found, hint, span=expr.span, is_mistake=is_sort, keeps_meaning=is_enum)

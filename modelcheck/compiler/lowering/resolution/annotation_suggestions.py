@@ -8,8 +8,19 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from enum import Enum
 from types import FunctionType
-from typing import Any, ClassVar, Final, Literal, NewType, TypeVar, get_origin
+from typing import (
+    Any,
+    ClassVar,
+    Final,
+    Literal,
+    NewType,
+    Protocol,
+    TypeVar,
+    get_origin,
+    is_typeddict,
+)
 
+from modelcheck.compiler.lowering.resolution.record_classes import is_standard_module
 from modelcheck.ir import types as ty
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
@@ -17,6 +28,7 @@ from modelcheck.lang import Map
 _REPLACEMENTS: Final[Mapping[object, str]] = {
     float: "compiled numbers are integers",
     complex: "compiled numbers are integers",
+    type: "remove the annotation, or write `ClassVar[...]` around it",
     object: "use a concrete type",
     tuple: "add the type arguments: `tuple[T, U]`, or `tuple[T, ...]` for any number",
     deque: "add the type arguments: `deque[T]`",
@@ -57,6 +69,18 @@ def suggest_annotation(annotation: object) -> str:
     for unsupported, hint in _REPLACEMENTS.items():
         if annotation is unsupported:
             return hint
+    if isinstance(annotation, type) and not is_standard_module(annotation.__module__):
+        name = annotation.__name__
+        if protocols := [base for base in annotation.__mro__ if Protocol in base.__bases__]:
+            name = protocols[0].__name__
+            return (
+                f"derive `{name}` from `abc.ABC`, and the classes that implement it from `{name}`"
+            )
+        if getattr(annotation, "__parameters__", ()):
+            return f"`{name}` is generic: write a copy without `Generic` for each type argument"
+        for base in annotation.__mro__:
+            if base in {list, dict, set, deque} and not is_typeddict(annotation):
+                return f"keep the `{base.__name__}` in an attribute of `{name}`, not as its base"
     return "only `bool`, `int`, `str`, enums, sorts, records, unions and collections are compiled"
 
 

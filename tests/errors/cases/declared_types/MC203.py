@@ -46,7 +46,7 @@ class Fuzzy(Enum):
     LOW = 1
     HIGH = 2
 
-    def __eq__(self, other: object) -> bool:
+    def __eq__(self, other: object) -> bool:  # error: MC203
         return True
 
     def __hash__(self) -> int:
@@ -59,14 +59,14 @@ class Versioned(NamedTuple):
     paid: bool
     again: bool
 
-    def __eq__(self, other: object) -> bool:
+    def __eq__(self, other: object) -> bool:  # error: MC203
         return isinstance(other, Versioned) and self.paid == other.paid
 
 
 class Backwards(Ordered, size=2):
     """A sort with an order of its own."""
 
-    def __lt__(self, other: Backwards) -> bool:
+    def __lt__(self, other: Backwards) -> bool:  # error: MC203
         return other > self
 
 
@@ -88,7 +88,7 @@ class Side(Enum):
 Number = NewType("Number", int)
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, frozen=True)
 class Order:
     """An order."""
 
@@ -112,9 +112,9 @@ class Shop(Spec):
     row: Row
     side: Side
     where: Where  # error: MC203
-    fuzzy: Fuzzy  # error: MC203
-    versioned: Versioned  # error: MC203
-    backwards: Backwards  # error: MC203
+    fuzzy: Fuzzy
+    versioned: Versioned
+    backwards: Backwards
     number: Number  # error: MC203
     constant: Final[bool]  # error: MC203
     table: dict[bool]  # error: MC203
