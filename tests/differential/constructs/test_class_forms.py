@@ -65,7 +65,7 @@ class Mute(Node):
 class Unused(Node):
     def __eq__(self, other): return True
 --
-nodes: list[Node] = [Node(), Mute(1)]
+nodes: list[Node] = [(Mute if i else Node)(i) for i in range(2)]
 --
 node = self.nodes[k]
 sent = node.turn(k)
@@ -73,6 +73,8 @@ self.n = sum(sent) + isinstance(node, Node) + isinstance(node, Unused)
 if isinstance(node, Mute):
     self.n += node.lies
     node.level = 0
+if isinstance(node, Unused):
+    node.__eq__(node)
 """,
     "class constant of the spec": """
 class Narrow(Node):
@@ -353,3 +355,9 @@ def test_a_note_names_the_member_and_a_rewrite_that_compiles(hint: str, tmp_path
     notes = select_tier(file, "S").reasons
     assert any(hint in (x.help or "") and "#!" in lines[x.span.line - 1] for x in notes), notes
     assert on_python_tier(file) == compiled(load(after, tmp_path / "after.py"))
+
+
+def test_a_class_that_changes_is_left_to_the_python_tier(tmp_path: Path) -> None:
+    body = "self.n = int(isinstance(Node(), self.kind))\nself.kind = Sub\n"
+    file = load(f"class Sub(Node): ...\n--\nkind = Node\n--\n{body}", tmp_path / "spec.py")
+    assert select_tier(file, "S").reasons

@@ -182,6 +182,19 @@ def _check_method_exists(function: ast.Attribute, instance: Instance, scope: Sco
 
 def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     function = node.func
+    if isinstance(function, ast.IfExp) and isinstance(
+        name_resolution.lookup_qualified(function.body, scope), type
+    ):  # `(Faulty if i else Node)(i)`
+        then, otherwise = (
+            located(ast.Call(x, node.args, node.keywords), node)
+            for x in (function.body, function.orelse)
+        )
+        try:
+            return dispatch.lower_expr(
+                located(ast.IfExp(function.test, then, otherwise), node), scope, expected
+            )
+        except effects.NeedsStatement as error:  # it names a call that is not in the source
+            raise LoweringError(error.diagnostic) from None
     if isinstance(function, ast.Attribute):
         owner = name_resolution.lookup_qualified(function.value, scope)
         if isinstance(owner, type) and (

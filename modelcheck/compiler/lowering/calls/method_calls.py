@@ -194,7 +194,7 @@ def lower_record_method(
         owner, function = find_member(name, mro) or (None, None)
         if is_property:
             function = function.fget if isinstance(function, property) else None
-        elif isinstance(function, staticmethod | classmethod):
+        elif isinstance(function, (staticmethod, classmethod)):
             function = _bound_to_class(function, mro[0], node, scope, has_receiver=True)
         if not isinstance(function, FunctionType) or function.__module__ in {"collections", "enum"}:
             return None
@@ -214,9 +214,11 @@ def lower_class_call(cls: type, name: str, node: ast.Call, scope: Scope) -> Call
     owner, member = find_member(name, cls.__mro__) or (object, None)
     if scope.context.loaded.local_module(owner.__module__) is None:
         return None
-    if isinstance(member, staticmethod | classmethod):
+    if isinstance(member, (staticmethod, classmethod)):
         function = _bound_to_class(member, cls, node, scope, has_receiver=False)
-        return function and lower_helper_call(Helper(function, None, scope.instance), node, scope)
+        if function is None:
+            return None
+        return lower_helper_call(Helper(function, None, scope.instance), node, scope)
     if not isinstance(member, FunctionType) or not node.args or issubclass(cls, Spec | Component):
         return None
     receiver = dispatch.lower_expr(node.args[0], scope)

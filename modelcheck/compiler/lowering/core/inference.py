@@ -267,7 +267,9 @@ class Inference:
         """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""
         unsettled, self.unsettled = self.unsettled, None
         if self.is_outdated:  # at most once for each class
-            self.record_fields, self.fields, self.functions = {}, {}, {}
+            self.record_fields = {}
+            self.fields = {}
+            self.functions = {}
             self.attribute_options = {}
             self.is_outdated, self.rounds = False, 0
             return False

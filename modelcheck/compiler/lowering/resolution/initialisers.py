@@ -15,7 +15,7 @@ import builtins
 from collections.abc import Collection
 from copy import deepcopy
 from types import FunctionType
-from typing import Final, NamedTuple
+from typing import Any, Final
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.scope import function_locals
@@ -25,15 +25,17 @@ from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import located
+from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 _NOT_INLINED: Final = (ast.Return, ast.Yield, ast.YieldFrom, ast.FunctionDef, ast.Match, ast.Try)
 
 
-class Initialiser(NamedTuple):
+@frozen
+class Initialiser:
     """A flattened method, which uses its first parameter `own` only to assign and read fields."""
 
-    function: FunctionType
+    function: Any
     unit: UserModule
     definition: ast.FunctionDef
     own: str
@@ -74,7 +76,7 @@ def find_initialiser(
             raise inliner.error(node, hint)
         if member not in certain:
             _, value = find_member(member, cls.__mro__) or (None, None)
-            is_static = isinstance(value, staticmethod | classmethod)
+            is_static = isinstance(value, (staticmethod, classmethod))
             if not (is_static or has_class_constant(cls, member, context)):
                 hint = f"`{name}` uses `{own}.{member}`: write out what that returns"
                 raise inliner.error(node, hint)

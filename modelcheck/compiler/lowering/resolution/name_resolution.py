@@ -13,7 +13,7 @@ from typing import Final, TypeGuard, is_typeddict
 from modelcheck.compiler.lowering.core.builders import integer
 from modelcheck.compiler.lowering.core.context import Callback, Instance, LoweringError
 from modelcheck.compiler.lowering.core.inference import Extensions
-from modelcheck.compiler.lowering.core.method_rewrites import is_load
+from modelcheck.compiler.lowering.core.method_rewrites import access_root, is_load
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import element_by_index_error
 from modelcheck.compiler.lowering.resolution import constants
@@ -305,7 +305,9 @@ def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
     obj = lookup_qualified(node, scope)
     span = scope.span(node)
     if obj is MISSING:
-        text = ast.unparse(node)
+        text, root = ast.unparse(node), access_root(node)
+        if not isinstance(root, ast.Name) or scope.is_self(root) or root.id in scope.locals:
+            raise LoweringError(UnsupportedType(text, "test for each class by name", span=span))
         raise LoweringError(expressions.UnknownName(text, _spelling_hint(text, scope), span=span))
     if is_monotonic(obj):
         misuse = "be tested for, because its values are plain integers"

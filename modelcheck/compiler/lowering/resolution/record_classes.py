@@ -88,7 +88,7 @@ def instances_of(cls: object, type_: Type, context: LoweringContext) -> list[Typ
         not is_decorated(x) and x.__bases__ not in {(object,), (tuple,)}
         for x in found.values() or [cls]
     )
-    return [*found] if classes and inherits else None
+    return list[Type](found) if classes and inherits else None
 
 
 def is_decorated(cls: type) -> bool:
