@@ -156,7 +156,7 @@ class DictLister:
     def _search(self, loop: st.For | ex.Generator) -> st.For | ex.Generator:
         """Translate a search.  That of a plain dict gets no order: see `is_fallible_search`."""
         view = loop.iterable
-        if not isinstance(view, VIEWS) or getattr(view.operand.type, "is_ordered", False):
+        if not isinstance(view, VIEWS) or _is_ordered(view.operand):
             return self._parts(loop)
         unordered = replace(self._parts(view), operand=self._map(view.operand))
         return replace(self._parts(loop), iterable=unordered)
@@ -291,6 +291,8 @@ class DictLister:
 
         match type_:
             case ty.MapType(key_type, item) if self.is_listed(type_) and not mask & 1:
+                if any(isinstance(part, ty.ListType) for part in nested_types(key_type)):
+                    raise _unknown_order(span, "a dict whose keys the tier sorts by length")
                 keys = ex.Keys(value, ty.IterableType(key_type, ordered=False), span=span)
                 ascending = ex.Sorted(keys, False, ty.ListType(key_type), span=span)
                 key, clause = bind(next(self._names), ascending)
@@ -369,6 +371,10 @@ def _keyed_operation(node: Expr, pairs: Expr, key: Expr, *values: Expr) -> Expr:
             return found
 
 
+def _is_ordered(table: Expr) -> bool:
+    return isinstance(table.type, ty.MapType) and table.type.is_ordered
+
+
 def _bind_items(table: Expr, *names: str) -> tuple[ex.Local, ex.Local, ex.Generator]:
     span, type_ = table.span, cast("ty.MapType", table.type)
     key, value = (
@@ -402,6 +408,8 @@ def _flows(function: st.Function) -> Iterator[tuple[Expr, Type]]:
                 yield from zip(arguments, (x.type for x in callee.parameters), strict=True)
             case ex.MakeRecord(values, record):
                 yield from zip(values, dict(record.fields).values(), strict=True)
+            case ex.Merge(left, right):  # With one `OrderedDict`, the result is one too.
+                yield from ((x, node.type) for x in (left, right) if _is_ordered(x))
             case ex.GetOr(default=value):
                 yield value, node.type
             case ex.Conditional() | ex.ListLiteral() | ex.MapLiteral() | ex.Concat() | ex.Store():
