@@ -169,7 +169,7 @@ def test_a_store_that_is_not_compiled_is_the_only_obstacle():
 
 @pytest.mark.parametrize("annotation", ["list", "Any"])
 def test_an_open_field_that_nothing_fills_has_one_note(annotation):
-    text = spec_text("pass", "pass").replace("steps: int", f"x: {annotation}\n    steps: int")
+    text = spec_text("pass", "pass").replace("steps: int", f"x: {annotation} = []\n    steps: int")
     assert [note.code for note in obstacles(f"from typing import Any\n{text}")] == ["MC218"]
 
 
