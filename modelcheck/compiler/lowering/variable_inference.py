@@ -99,6 +99,12 @@ def observe_stores(statement: ast.stmt, scope: Scope) -> None:
             _observe_method(call, call.func, scope)
 
 
+def observe_result(target: ast.expr, stored: Type, scope: Scope) -> None:
+    """Extend a target's type by what only its statement computes, as in `a.x, b = items.pop()`."""
+    if scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        _observe(target, lambda known: merge_types(known, stored) or known, scope)
+
+
 def observe_use(value: ast.expr, declared: Type, scope: Scope) -> None:
     """Complete the type of a local collection that is used where a type is `declared`."""
     known = scope.facts.types.get(value.id) if isinstance(value, ast.Name) else None
@@ -135,6 +141,9 @@ def _observe_assignment(target: ast.expr, value: ast.expr, scope: Scope) -> None
         case ast.Tuple(elts=targets), ast.Tuple(elts=values) if len(targets) == len(values):
             for subtarget, item in zip(targets, values, strict=True):
                 _observe_assignment(subtarget, item, scope)
+        case ast.Tuple(elts=targets), _:  # only the keys; for the items, see `observe_result`
+            for entry in (x for x in targets if isinstance(x, ast.Subscript)):
+                observe_result(entry, ty.NEVER, scope)
         case _, ast.BinOp(left, ast.Add() | ast.BitOr(), right) if ast.unparse(left) == ast.unparse(
             target
         ):

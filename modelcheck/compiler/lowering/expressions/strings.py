@@ -11,18 +11,26 @@ import ast
 import operator
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
-from functools import partial, reduce
+from functools import reduce
 from typing import Any, Final, cast
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import bind, compare, integer, none
-from modelcheck.compiler.lowering.core.coercions import as_variadic, comparable_with, enum_value
+from modelcheck.compiler.lowering.core.coercions import (
+    as_variadic,
+    comparable_with,
+    enum_value,
+    is_fixed_tuple,
+    tuple_items,
+)
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions.tabulation import (
     lookup_in_table,
     or_reject,
     possible_values,
     tabulate,
+    tabulate_string,
 )
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir import expr as ex
@@ -34,11 +42,6 @@ from modelcheck.ir.values import Atom, MapValue, Text
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 
-_OPERATORS: Final[Mapping[type[ast.operator], Callable[..., object]]] = {
-    ast.Add: operator.add,
-    ast.Mult: operator.mul,
-    ast.Mod: operator.mod,
-}
 _CONVERSIONS: Final[Mapping[int, Callable[[object], object]]] = {
     ord("s"): str,
     ord("r"): repr,
@@ -95,11 +98,7 @@ def _lower_formatted(node: ast.FormattedValue, scope: Scope) -> Expr:
     def render(obj: object, spec: str = "") -> str:
         return format(convert(obj) if convert else obj, spec)
 
-    build = partial(tabulate, render, [value, *specs], ty.STR, scope, value.span, may_grow=True)
-    table, integers = build(), scope.context.loaded.presumed_integers
-    if table is None and integers and scope.context.inference.needs_extensions():
-        table = build(integers=integers)
-        scope.context.inference.is_speculative = True
+    table = tabulate_string(render, [value, *specs], scope, value.span, Extensions.CHECKS)
     return or_reject(table, f"formatting `{ast.unparse(node.value)}`", value.span)
 
 
@@ -123,14 +122,25 @@ def lower_string_operator(
     left: Expr, op: ast.operator, right: Expr, scope: Scope, span: Span
 ) -> Expr | None:
     """Lower `+`, `*` or `%` with a string operand."""
-    if not (is_string(left) or is_string(right)) or type(op) not in _OPERATORS:
+    if not (is_string(left) or is_string(right)) or not isinstance(
+        op, ast.Add | ast.Mult | ast.Mod
+    ):
         return None
     if isinstance(op, ast.Add):
         are_strings = is_string(left) and is_string(right)
         parts = [enum_value(left), enum_value(right)]
         return _concatenate(parts, scope, span) if are_strings else None
-    table = tabulate(_OPERATORS[type(op)], [left, right], ty.STR, scope, span, may_grow=True)
+    if isinstance(op, ast.Mod) and is_fixed_tuple(right.type) and (items := tuple_items(right)):
+        table = tabulate_string(_interpolate, [left, *items], scope, span)
+    elif isinstance(op, ast.Mod):
+        table = tabulate_string(operator.mod, [left, right], scope, span)
+    else:
+        table = tabulate(operator.mul, [left, right], ty.STR, scope, span, may_grow=True)
     return or_reject(table, "this operator", span)
+
+
+def _interpolate(template: str, *values: object) -> str:
+    return template % values
 
 
 def unify_operands(left: Expr, op: ast.cmpop, right: Expr, scope: Scope) -> tuple[Expr, Expr]:
@@ -236,6 +246,8 @@ def lower_string_method(operand: Expr, name: str, node: ast.Call, scope: Scope) 
     table = tabulate(call, [operand, *arguments], result, scope, span, may_grow=may_grow)
     if table is None and name == "join" and len(arguments) == 1:
         table = _join(operand, arguments[0], scope, span)
+    elif table is None and name == "format":
+        table = tabulate_string(call, [operand, *arguments], scope, span)
     elif table is None and len(arguments) == 1 and is_string(arguments[0]):
         text = as_text(enum_value(operand), scope)
         table = _lower_text_method(text, name, enum_value(arguments[0]), scope, span)
@@ -304,7 +316,10 @@ def lower_conversion(callee: object, node: ast.Call, scope: Scope) -> Expr | Non
     if callee is str and len(arguments) == 1 and _is_plain_string(arguments[0]):
         return arguments[0]
     function = cast("Callable[..., object]", callee)
-    table = tabulate(function, arguments, result, scope, span, may_grow=result == ty.STR)
+    if callee is str:
+        table = tabulate_string(function, arguments, scope, span)
+    else:
+        table = tabulate(function, arguments, result, scope, span, may_grow=result == ty.STR)
     if table is None and is_enum and isinstance(arguments[0].type, ty.IntType):
         return _member_by_number(callee, arguments[0], result, span)
     return or_reject(table, f"`{ast.unparse(node.func)}(...)`", span)

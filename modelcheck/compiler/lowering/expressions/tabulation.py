@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import product
 from math import prod
 from typing import Any, Final, cast
@@ -111,6 +111,22 @@ def _close_range(type_: Type) -> Type:
             return ty.IntType(high - _OPEN_RANGE_ENTRIES + 1, high)
         case _:
             return type_
+
+
+def tabulate_string(
+    function: Callable[..., object],
+    operands: Sequence[Expr],
+    scope: Scope,
+    span: Span,
+    level: Extensions = Extensions.STRINGS,
+) -> Expr | None:
+    """Tabulate a function that builds a string; from `level` on, presume its plain integers."""
+    build = partial(tabulate, function, operands, ty.STR, scope, span, may_grow=True)
+    table, integers = build(), scope.context.loaded.presumed_integers
+    if table is None and integers and scope.context.inference.needs_extensions(level):
+        table = build(integers=integers)
+        scope.context.inference.is_speculative = True
+    return table
 
 
 def lookup_in_table(

@@ -20,6 +20,7 @@ from modelcheck.compiler.lowering.core.builders import (
     make_tuple,
     with_value,
 )
+from modelcheck.compiler.lowering.core.coercions import enum_value
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.narrowing import make_union
@@ -32,6 +33,7 @@ from modelcheck.compiler.lowering.expressions.operators import (
     check_orderable,
     has_method,
 )
+from modelcheck.compiler.lowering.expressions.tabulation import or_reject, tabulate
 from modelcheck.compiler.lowering.expressions.tuple_unions import tuple_length
 from modelcheck.compiler.lowering.primitives import higher_order, iterator_builtins, key_functions
 from modelcheck.compiler.lowering.primitives.dicts import lower_defaultdict_call
@@ -102,7 +104,10 @@ def _lower_int_call(node: ast.Call, scope: Scope, _expected: Type | None) -> Exp
     if has_method(operands[0], "__int__", scope):
         call = method_rewrites.method_call(node, operands[0], "__int__")
         return dispatch.lower_as(call, scope, ty.INT)
-    return dispatch.lower_int(operands[0], scope)
+    value, span = enum_value(dispatch.lower_expr(operands[0], scope, ty.INT)), scope.span(node)
+    if isinstance(value.type, ty.StrType) or ty.is_text(value.type):
+        return or_reject(tabulate(int, [value], ty.INT, scope, span), "`int(...)`", span)
+    return dispatch.check_type(as_int(value), ty.INT)
 
 
 def _lower_pow(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:

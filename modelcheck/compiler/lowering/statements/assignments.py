@@ -21,7 +21,7 @@ from modelcheck.compiler.lowering.resolution.container_options import OptionRead
 from modelcheck.compiler.lowering.resolution.name_resolution import undefined_local_error
 from modelcheck.compiler.lowering.resolution.type_analysis import erased_type
 from modelcheck.compiler.lowering.statements import mutating_calls
-from modelcheck.compiler.lowering.variable_inference import rebinding_error
+from modelcheck.compiler.lowering.variable_inference import observe_result, rebinding_error
 from modelcheck.ir import expr as ex
 from modelcheck.ir import type_relations
 from modelcheck.ir import types as ty
@@ -144,6 +144,8 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         root = root_place(place)
         if ty.is_text(value.type) and place.type == ty.STR and isinstance(root, FieldPlace):
             scope.context.inference.observe_growth(root.name, value.span)
+        elif not type_relations.is_assignable(value.type, place.type):
+            observe_result(target, value.type, scope)
         dispatch.check_type(value, place.type)
         return place
     lvalues.check_assignable_name(target.id, scope, target)
