@@ -155,7 +155,7 @@ class _StoredOrders:
         nodes = [node for function in functions for node in graph.nodes(function)]
         viewed = [node.operand for node in nodes if isinstance(node, VIEWS)]
         inner = [table for table in viewed if not isinstance(table, FieldRead)]
-        for tables in ([], inner, viewed) if stored else (inner, viewed):
+        for tables in ((), inner, viewed) if stored else (inner, viewed):
             seeds = [*(part for _, part in stored), *(table.type for table in tables)]
             yield partial(self._list_by_type, seeds, nodes)
 
@@ -173,7 +173,12 @@ class _StoredOrders:
         roots = [_shape(seed) for seed in seeds if isinstance(seed, ty.MapType)]
         chosen = {*depth_first(roots, related, lambda table: table)}
         frames = {x.type for x in module.fields if any(x.name == y.name for y in module.processes)}
-        lister = DictLister(cache(lambda table: table not in frames and _shape(table) in chosen))
+
+        @cache
+        def is_chosen(table: ty.MapType) -> bool:
+            return table not in frames and _shape(table) in chosen
+
+        lister = DictLister(is_chosen)
         if not can_list_state(module, lister) or any(
             _may_swap_insertions(x, lister) for x in nodes
         ):

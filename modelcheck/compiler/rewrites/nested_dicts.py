@@ -37,6 +37,7 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
 
 _T = TypeVar("_T")
+_Loop = TypeVar("_Loop", st.For, ex.Generator)
 VIEWS: Final = (ex.Keys, ex.MapValues, ex.Items)
 
 
@@ -153,7 +154,7 @@ class DictLister:
         copies = {id(x): self.visit(self.sort_dicts(x, 0, lambda *_: 0)) for x in operands}
         return cast("Expr", map_parts(node, lambda part: copies.get(id(part), part)))
 
-    def _search(self, loop: st.For | ex.Generator) -> st.For | ex.Generator:
+    def _search(self, loop: _Loop) -> _Loop:
         """Translate a search.  That of a plain dict gets no order: see `is_fallible_search`."""
         view = loop.iterable
         if not isinstance(view, VIEWS) or _is_ordered(view.operand):
@@ -189,7 +190,7 @@ class DictLister:
                 return self._pairs(self._map_values(table, lambda value: value))
 
     def _constant(self, value: Value, type_: Type, source: ex.Constant | ex.Literal) -> Value:
-        if not self._has_listed(type_) or not isinstance(value, MapValue | Record | tuple):
+        if not self._has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
             return value
         # Any other may have been computed by the interpreter, which sorts dicts.
         is_written = isinstance(source, ex.Constant) and source.given_in is None

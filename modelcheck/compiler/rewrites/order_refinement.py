@@ -428,7 +428,7 @@ def _mark(function: st.Function, names: set[str]) -> st.Function:
             ):
                 return replace(node, type=replace(type_, ordered=False))
             case ex.Call():
-                return _mark_call(cast("ex.Call", replace_children(node, visit)))
+                return _mark_call(replace_children(node, visit))
             case _:
                 return replace_children(node, visit)
 
