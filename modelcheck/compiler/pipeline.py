@@ -35,6 +35,7 @@ from modelcheck.compiler.lowering.statement_visitor import lower_block
 from modelcheck.compiler.references.inlining import writes_in_expressions
 from modelcheck.compiler.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
+from modelcheck.compiler.user_exceptions import lower_user_try
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr, FieldRead, Items, Keys, Local, MapValues
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
@@ -138,7 +139,7 @@ def _lower_to_fixpoint(
     is_refined: bool,
 ) -> LoadedSpec:
     cls = loaded.get_spec(name).cls
-    visitors = Visitors(lower_expression, lower_block)
+    visitors = Visitors(lower_expression, lower_block, lower_user_try)
     while True:
         context = LoweringContext(
             loaded, cls, Instance(cls), visitors, field_types or {}, inference

@@ -122,7 +122,11 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
         case ast.Lambda():
             raise LoweringError(expressions.LambdaExpression(span=span))
         case ast.NamedExpr():
-            raise NeedsStatement(expressions.WalrusExpression(span=span), node)
+            error = expressions.WalrusExpression(span=span)
+            if any(node in ast.walk(x) for x in scope.nodes() if isinstance(x, ast.comprehension)):
+                clause = f"for {node.target.id} in [{ast.unparse(node.value)}]"
+                error = replace(error, instead=f"bind it before the test, with `{clause}`")
+            raise NeedsStatement(error, node)
         case ast.JoinedStr():
             return strings.lower_fstring(node, scope)
         case ast.Starred():

@@ -14,7 +14,12 @@ from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments
 from modelcheck.compiler.lowering.core.builders import none
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, has_effect
+from modelcheck.compiler.lowering.core.effects import (
+    GeneratorCall,
+    NeedsStatement,
+    caught_raises,
+    has_effect,
+)
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope, assigned_names
@@ -65,6 +70,10 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     exits_iteration = False
     for node in nodes:
         if not is_reachable:
+            if isinstance(node, ast.Raise | ast.Assert) and isinstance(
+                nodes[nodes.index(node) - 1], ast.Match
+            ):
+                break  # a defence against a case that the types exclude
             construct = "the iteration" if exits_iteration else "the body"
             message = f"the previous statement exits {construct}"
             if is_in_source_order(nodes):  # a step has its end even after `assert False`
@@ -106,7 +115,12 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
     try:
         return _lower_without_hoisting(node, scope)
     except NeedsStatement as request:
-        statements = hoist(node, request.node, scope)
+        if isinstance(request, GeneratorCall) and isinstance(request.node, ast.Call):
+            from modelcheck.compiler.lowering.statements.generator_loops import consume  # start-up
+
+            statements = consume(node, request.node, scope)
+        else:
+            statements = hoist(node, request.node, scope)
         if statements is None:
             raise
     # Undo the flow facts of the abandoned attempt.
@@ -252,8 +266,8 @@ def _lower_expression_statement(value: ast.expr, scope: Scope) -> Block:
         raise _unused_value_error(value, scope)
     if has_effect(call.function):
         scope.invalidate_field_narrowing()
-    elif may_recurse(call.function):
-        pass  # its effect may lie beyond the depth limit
+    elif may_recurse(call.function) or caught_raises(scope.context, call):
+        pass  # its effect may lie beyond the depth limit, or be an exception
     elif call.function.result is not None and not is_generated(value):  # as for `__enter__`
         scope.context.inference.needs_extensions(Extensions.OBJECTS)  # they see more effects
         raise _unused_value_error(value, scope)

@@ -30,6 +30,7 @@ from modelcheck.compiler.python_tier.type_hints import (
     is_compound,
     is_immutable,
 )
+from modelcheck.compiler.user_exceptions import lower_user_try
 from modelcheck.ir.claims import PREDICATE_KINDS
 from modelcheck.ir.expr import Quantifier
 from modelcheck.ir.module import NO_BODY, OPAQUE, Action, Claim, Module, Refinement, Typed
@@ -402,7 +403,10 @@ def _with_constants(module: Module, loaded: LoadedFile) -> Module:
     """Add the sorts, enums, constants and parameters that the IR can represent."""
     cls = loaded.get_spec(module.name).cls
     context = contexts.LoweringContext(
-        loaded, cls, contexts.Instance(cls), contexts.Visitors(lower_expression, lower_block)
+        loaded,
+        cls,
+        contexts.Instance(cls),
+        contexts.Visitors(lower_expression, lower_block, lower_user_try),
     )
     for enum in _sorts_and_enums(loaded):
         with suppress(contexts.LoweringError):

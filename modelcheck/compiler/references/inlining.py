@@ -47,12 +47,13 @@ def inline_call(statement: Stmt, names: NameSupply, tail: Body | None) -> Body |
         return None
     binds_alias = isinstance(result, st.LocalPlace) and may_return_alias(call.function)
     is_needed = (takes_objects or binds_alias) and not call.old
-    return _inline(call, result, names, tail) if is_needed else None
+    return inline_body(call, result, names, tail) if is_needed else None
 
 
-def _inline(
+def inline_body(
     call: Call, result: st.Place | None, names: NameSupply, tail: Body | None
 ) -> Body | None:
+    """Return the body of the callee, which stores into `result`; see `inline_call`."""
     function = call.function
     used = local_names(function.body) | {parameter.name for parameter in function.parameters}
     renaming = {name: names.fresh(name) for name in sorted(used)}

@@ -18,7 +18,9 @@ class WalrusExpression(Rewritable):
 
     code = "MC133"
     message_template = "cannot compile `:=` inside a comprehension, a lambda or a `case` guard"
-    help_template = "write it as a loop or an `if`, and assign the variable in a separate statement"
+    help_template = "{instead}"
+
+    instead: str = "write it as a loop or an `if`, and assign the variable in a separate statement"
 
 
 class StringValue(NotCompilable):
@@ -174,7 +176,9 @@ class StarredArgument(Rewritable):
 
     code = "MC142"
     message_template = "cannot compile `*` or `**` unpacking here"
-    help_template = "if their number is fixed, list the arguments or targets individually"
+    help_template = "{instead}"
+
+    instead: str = "if their number is fixed, list the arguments or targets individually"
 
 
 class MutationInExpression(Rewritable):
@@ -284,7 +288,9 @@ class TryStatement(Rewritable):
 
     code = "MC124"
     message_template = "cannot compile a `try` statement"
-    help_template = "test for the failing case first, as in `if key in self.table:`"
+    help_template = "{instead}"
+
+    instead: str = "test for the failing case first, as in `if key in self.table:`"
 
 
 class WithStatement(Rewritable):

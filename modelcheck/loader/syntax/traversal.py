@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
 from functools import cache, lru_cache
 from typing import Any, Final, TypeGuard, TypeVar
 
@@ -110,6 +111,22 @@ def all_names(*trees: ast.AST) -> list[str]:
 def located(node: _N, origin: ast.AST) -> _N:
     """Return generated syntax with the source location of `origin`."""
     return ast.fix_missing_locations(ast.copy_location(node, origin))
+
+
+def renamed(tree: _N, names: Mapping[str, str]) -> _N:
+    """Return a copy with other names for some variables, whether they are bound or free."""
+    result = deepcopy(tree)
+    for node in walk(result):
+        match node:
+            case ast.Name(name) if name in names:
+                node.id = names[name]
+            case ast.arg(name) if name in names:
+                node.arg = names[name]
+            case ast.MatchAs(name=str(name)) | ast.MatchStar(str(name)) if name in names:
+                node.name = names[name]
+            case _:
+                pass
+    return result
 
 
 def named_assignments(

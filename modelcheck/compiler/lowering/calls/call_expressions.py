@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from dataclasses import is_dataclass, replace
 from functools import partial
-from inspect import isabstract
+from inspect import getargs, isabstract, isfunction
 from itertools import chain
 from types import FunctionType
 from typing import Final, cast, is_typeddict
@@ -65,7 +65,7 @@ from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import UnsupportedType, VoidResultUsed
 from modelcheck.loader.syntax.language_imports import REPLACEMENTS
-from modelcheck.loader.syntax.traversal import located
+from modelcheck.loader.syntax.traversal import defaults, located
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.quoting import did_you_mean, quote_names
@@ -95,6 +95,10 @@ def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             raise effects.NeedsStatement(
                 expressions.ImpureCallInExpression(name, effect, span=span), node
             )
+        if effects.caught_raises(scope.context, result):
+            name, span = ast.unparse(node.func), scope.span(node)
+            error = expressions.ImpureCallInExpression(name, "raises an exception", span=span)
+            raise effects.NeedsStatement(error, node)
     return result
 
 
@@ -136,6 +140,10 @@ def lower_call_allowing_effects(node: ast.Call, scope: Scope, expected: Type | N
         _check_method_exists(node.func, instance, scope)
     if isinstance(node.func, ast.Name) and node.func.id in scope.closures:
         return lower_closure_call(scope.closures[node.func.id], node, scope)
+    if isinstance(function := node.func, ast.Lambda) and not defaults(function.args):
+        body = [located(ast.Return(function.body), function)]
+        definition = source_lookup.make_definition("callback", function.args, body, function)
+        return lower_closure_call(definition, node, scope)
     helper = helper_calls.resolve_helper(node, scope)
     if helper is not None:
         return (
@@ -224,7 +232,13 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
             or f"define it as a method, or as a module-level function: `def {name}(...)`"
         )
         raise LoweringError(expressions.UnknownName(name, hint, span=scope.span(function)))
-    raise LoweringError(expressions.UnsupportedCall(ast.unparse(function), span=scope.span(node)))
+    text, span = ast.unparse(function), scope.span(node)
+    match function:
+        case ast.Subscript(_, key) | ast.Call(ast.Name("getattr"), [_, key, *_]):
+            hint = f"write `match {ast.unparse(key)}:`, with a direct call in each `case`"
+            raise LoweringError(expressions.UnsupportedCall(text, hint, span=span))
+        case _:
+            raise LoweringError(expressions.UnsupportedCall(text, span=span))
 
 
 def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
@@ -257,6 +271,11 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
         raise LoweringError(element_by_index_error(domain_type, scope.span(node)))
     if type_analysis.is_record_class(callee):
         return lower_record_constructor(callee, node, scope)
+    if callee is getattr and len(node.args) > 1 and not isinstance(node.args[1], ast.Constant):
+        hint = f"write `match {ast.unparse(node.args[1])}:`, with a `case` for each attribute"
+        raise LoweringError(
+            expressions.UnsupportedBuiltin(name, hint, span=scope.span(node), keeps_meaning=True)
+        )
     for builtin, hint in UNSUPPORTED_BUILTINS:
         if callee is builtin:
             raise LoweringError(expressions.UnsupportedBuiltin(name, hint, span=scope.span(node)))
@@ -300,7 +319,15 @@ def _expand_starred_arguments(node: ast.Call, scope: Scope) -> ast.Call:
         value = dispatch.lower_expr(argument.value, scope)
         types = item_types(value.type)
         if not types or may_choose(value):
-            raise LoweringError(expressions.StarredArgument(span=scope.span(argument)))
+            error = expressions.StarredArgument(span=scope.span(argument))
+            helper = helper_calls.resolve_helper(node, scope)
+            if (
+                helper
+                and isfunction(helper.function)
+                and (rest := getargs(helper.function.__code__).varargs)
+            ):
+                error = replace(error, instead=f"declare `*{rest}` as `{rest}`, and pass it a list")
+            raise LoweringError(error)
         arguments += (
             located(ast.Subscript(argument.value, ast.Constant(n), ast.Load()), argument)
             for n in range(len(types))

@@ -19,6 +19,7 @@ from modelcheck.compiler.lowering.core import scope as scopes
 from modelcheck.compiler.lowering.core.arguments import match_arguments, signature_error
 from modelcheck.compiler.lowering.core.context import LoweringError, SpecialisationKey
 from modelcheck.compiler.lowering.core.effects import has_effect, is_mutable_inside, may_mutate
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.primitives.higher_order import inline_function
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.source_lookup import (
@@ -31,7 +32,7 @@ from modelcheck.ir.types import NONE
 from modelcheck.loader.errors.expressions import NestedDefinition
 from modelcheck.loader.syntax import variadics
 from modelcheck.loader.syntax.leading_guards import names_in
-from modelcheck.loader.syntax.traversal import defaults, located, walk
+from modelcheck.loader.syntax.traversal import bound_names, defaults, located, walk
 from modelcheck.source.span import is_generated
 
 _REDUCE: Final = """\
@@ -79,6 +80,8 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: scope
     span = scope.span(node)
     unsupported = LoweringError(NestedDefinition(definition.name, span=span))
     call = f"{scope.call_stack[0]}.<locals>.{definition.name}"
+    if scope.context.higher_order_helpers:  # each copy of a helper has its own nested functions
+        call = f"{ast.dump(definition)}.{call}"
     definition, node = variadics.specialise(definition, node, is_method=False)
     values = _in_parameter_order(node, definition.args)
     definition = with_plain_parameters(definition)
@@ -155,7 +158,7 @@ def _free_names(
 def _shadowed_at(call: ast.Call, scope: scopes.Scope) -> Iterator[str]:
     """Yield the variables of the comprehensions and lambdas around a call."""
     for node in scope.nodes():
-        if isinstance(node, ast.expr) and node is not call and call.func in walk(node):
+        if isinstance(node, ast.expr) and node not in {call, call.func} and call.func in walk(node):
             for loop in getattr(node, "generators", ()):
                 yield from names_in(loop.target)
             if isinstance(node, ast.Lambda):
@@ -215,6 +218,28 @@ def lower_specialised_call(helper: Helper, node: ast.Call, scope: scopes.Scope) 
     definition.body = [_Substituter(functions).visit(statement) for statement in definition.body]
     arguments = [arg for n, arg in enumerate(node.args) if n not in passed]
     return lower_closure_call(definition, located(ast.Call(node.func, arguments, []), node), scope)
+
+
+def inline_predicate(
+    statement: ast.stmt, rest: list[ast.stmt], outer: ast.FunctionDef, scope: scopes.Scope
+) -> list[ast.stmt] | None:
+    """Return `rest` with a lambda for the name that `def name(): return ...` binds; else `None`."""
+    match named_lambda(statement) or statement:
+        case ast.FunctionDef(name, signature, [ast.Return(ast.expr() as value)], []):
+            bindings = [*bound_names(walk(outer)[1:])]
+            later = bound_names(node for following in rest for node in walk(following))
+            if (
+                ast.unparse(signature)
+                or bindings.count(name) > 1
+                or names_in(value) & {name, *later}
+            ):
+                return None
+            if not scope.context.inference.needs_extensions(Extensions.OBJECTS):
+                return None
+            substituter = _Substituter({name: located(ast.Lambda(signature, value), value)})
+            return [substituter.visit(deepcopy(following)) for following in rest]
+        case _:
+            return None
 
 
 def _is_global_function(node: ast.expr, scope: scopes.Scope) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-from copy import deepcopy
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import none, reject_iterator
@@ -21,7 +20,7 @@ from modelcheck.ir.types import NEVER, NONE, Type
 from modelcheck.lang import Component
 from modelcheck.loader.errors.expressions import MissingReturn
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
-from modelcheck.loader.syntax.traversal import returned_values
+from modelcheck.loader.syntax.traversal import renamed, returned_values
 from modelcheck.source.span import Span
 
 
@@ -140,21 +139,6 @@ def _copy_assigned_parameters(definition: ast.FunctionDef, scope: Scope) -> list
         scope.locals[local] = erase_bounds(scope.locals[name])
         copy = ast.Assign([ast.Name(local, ast.Store())], ast.Name(name, ast.Load()))
         ast.fix_missing_locations(ast.copy_location(copy, body[start]))
-        rest = [_renamed(statement, name, local) for statement in body[start:]]
+        rest = [renamed(statement, {name: local}) for statement in body[start:]]
         body = [*body[:start], copy, *rest]
     return body
-
-
-def _renamed(statement: ast.stmt, old: str, new: str) -> ast.stmt:
-    result = deepcopy(statement)
-    for node in ast.walk(result):
-        match node:
-            case ast.Name() if node.id == old:
-                node.id = new
-            case ast.arg() if node.arg == old:
-                node.arg = new
-            case ast.MatchAs() | ast.MatchStar() if node.name == old:
-                node.name = new
-            case _:
-                pass
-    return result

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable
 from dataclasses import replace
-from inspect import Parameter, getattr_static
+from inspect import Parameter, getattr_static, isgeneratorfunction
 from types import FunctionType
 from typing import Any, NamedTuple, Never, NoReturn, TypeVar
 
@@ -20,7 +20,11 @@ from modelcheck.compiler.lowering.core.context import (
     LoweringError,
     SpecialisationKey,
 )
-from modelcheck.compiler.lowering.core.effects import is_mutable_inside
+from modelcheck.compiler.lowering.core.effects import (
+    GeneratorCall,
+    NeedsStatement,
+    is_mutable_inside,
+)
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.method_rewrites import is_load
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope, function_locals
@@ -35,6 +39,7 @@ from modelcheck.compiler.lowering.resolution.source_lookup import (
     GENERATED_DEFINITION,
     annotation_spans,
     check_positional_parameters,
+    copy_function,
     find_definition,
     qualified_name,
     with_plain_parameters,
@@ -71,7 +76,7 @@ from modelcheck.loader.errors.typing import WrongArguments
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax import variadics
 from modelcheck.loader.syntax.component_arguments import argument_attributes
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import returned_values, walk
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
@@ -92,6 +97,8 @@ class Helper:
     receiver: Expr | None = None
     definition: ast.FunctionDef | None = None
     """A generated body that replaces that of `function`, and has no result annotation."""
+    spec_name: str | None = None
+    """The name of `instance` in the functions that were substituted for parameters."""
 
 
 def resolve_helper(node: ast.Call, scope: Scope) -> Helper | None:
@@ -217,9 +224,16 @@ def lower_generator_call(helper: Helper, node: ast.Call, scope: Scope) -> Expr |
     generator = _generator_of(with_plain_parameters(definition))
     if generator is None or helper.receiver is not None:
         return None
-    frame = bind_call(helper, node, scope)
-    generator = _generator_of(frame.definition)  # that of a variadic helper has other names
-    return None if generator is None else _inline_generator(generator, frame)
+    try:
+        frame = bind_call(helper, node, scope)
+        generator = _generator_of(frame.definition)  # that of a variadic helper has other names
+        return None if generator is None else _inline_generator(generator, frame)
+    except LoweringError:
+        if isgeneratorfunction(helper.function) and scope.context.inference.needs_extensions(
+            Extensions.OBJECTS
+        ):
+            return None  # it may have effects, or a consumer
+        raise
 
 
 def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
@@ -228,7 +242,14 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     Raises: `LoweringError` if the arguments do not match or recursion cannot be unrolled.
     """
     span = scope.span(node)
-    frame = bind_call(helper, node, scope, may_recurse=True)
+    try:
+        frame = bind_call(helper, node, scope, may_recurse=True)
+    except LoweringError as error:
+        if type(error) is NeedsStatement or not (found := _pass_functions(helper, node, scope)):
+            raise
+        helper, call = found
+        frame = bind_call(helper, call, scope)
+    _check_is_consumed(helper, frame.definition, node, scope)
     if returns_formula(helper.function, scope.context.loaded):
         raise LoweringError(FormulaAsValue(ast.unparse(node), span=span))
     function = _specialise_helper(helper, frame, span)
@@ -241,6 +262,60 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
     receiver = () if helper.receiver is None else (helper.receiver,)
     arguments = (*receiver, *frame.arguments)
     return Call(function, arguments, helper.reads_pre_state, function.result or NONE, span=span)
+
+
+def _pass_functions(helper: Helper, node: ast.Call, scope: Scope) -> tuple[Helper, ast.Call] | None:
+    """Specialise a helper and its call for the arguments that are functions, if there are any."""
+    from modelcheck.compiler.lowering.calls.function_arguments import Specialiser  # start-up time
+
+    original, context = helper.function, scope.context
+    is_recursive = any(call.endswith(f".{original.__qualname__}") for call in scope.call_stack)
+    is_other_state = (
+        helper.instance is not scope.instance or helper.reads_pre_state or scope.reads_pre_state
+    )
+    if (
+        is_recursive
+        or is_other_state
+        or helper.definition
+        or not isinstance(original, FunctionType)
+    ):
+        return None
+    unit, definition = find_definition(original, context, scope.span(node), ast.unparse(node.func))
+    is_method, parameters = helper.owner is not None, with_plain_parameters(definition).args.args
+    own = parameters[0].arg if parameters and is_method and helper.receiver is None else None
+    result = Specialiser(definition, node, scope, own)
+    result.specialise(is_method=is_method, is_same_module=unit.tree is scope.unit.tree)
+    if not result.functions or not context.inference.needs_extensions(Extensions.OBJECTS):
+        return None
+    inferred = [*result.functions, *(["return"] if result.consumer else [])]
+    function = copy_function(original, result.definition, inferred, context)
+    # The facts about a function's locals are kept under its name, which must tell copies apart.
+    text = ast.dump(result.definition, include_attributes=True)
+    function.__qualname__ = f"{text}.{original.__qualname__}"
+    function = context.specialised_methods.setdefault((original, text), function)
+    context.higher_order_helpers.add(original)
+    return replace(helper, function=function, spec_name=result.spec_name), result.call
+
+
+def _check_is_consumed(
+    helper: Helper, definition: ast.FunctionDef, node: ast.Call, scope: Scope
+) -> None:
+    """Raise `GeneratorCall` for a generator that has no consumer yet."""
+    nodes = walk(definition) if isgeneratorfunction(helper.function) else []
+    yields = {
+        child for child in nodes if isinstance(child, ast.Yield | ast.YieldFrom) and child.value
+    }
+    if not yields or not scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        return
+    name, span = ast.unparse(node.func), scope.span(node)
+    plain = {child.value for child in nodes if isinstance(child, ast.Expr)}
+    # The handlers around a `yield` must not see the exceptions of the consumer.
+    protected = (part for child in nodes if isinstance(child, ast.Try) for part in walk(child))
+    if not yields <= plain.difference(protected) or any(returned_values(definition)):
+        hint = "it yields in a `try` or an expression, or has a result: make it return a list"
+        raise LoweringError(UnsupportedCall(name, hint, span=span))
+    hint = f"if this generator may run to its end first, write `list({ast.unparse(node)})`"
+    raise GeneratorCall(UnsupportedCall(name, hint, span=span), node)
 
 
 def bind_call(
@@ -430,6 +505,7 @@ def _specialise_helper(helper: Helper, frame: CallFrame, span: Span) -> Function
         scope.self_name = None
         if name not in function_locals(definition):
             scope.receiver = Local(name, type_)
+    scope.self_name = helper.spec_name or scope.self_name
     key = SpecialisationKey(
         helper.function, helper.instance, parameters, helper.reads_pre_state, scope.allows_old
     )

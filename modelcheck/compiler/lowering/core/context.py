@@ -149,13 +149,14 @@ class ActiveCalls:
 
 
 class Visitors(NamedTuple):
-    """The expression and block visitors, injected to avoid an import cycle.
+    """The visitors of expressions, blocks and `try`, injected to avoid an import cycle.
 
     `Any` stands for `Scope`, which depends on this module. Call them through `dispatch`.
     """
 
     expression: Callable[[ast.expr, Any, Type | None], Expr]
     block: Callable[[list[ast.stmt], Any], Block]
+    user_try: Callable[[ast.Try, Mapping[ast.ExceptHandler, tuple[type, ...]], Any], Block]
 
 
 class _Classes(dict[str, type]):
@@ -192,6 +193,8 @@ class LoweringContext:
     specialised_methods: dict[object, FunctionType] = field(
         default_factory=dict[object, FunctionType]
     )
+    higher_order_helpers: set[object] = field(default_factory=set[object])
+    """The helpers that are called through a copy for their function arguments."""
     hierarchies: dict[type, list[type]] = field(default_factory=dict[type, list[type]])
     """The classes that each annotation has stood for in this round."""
     records_in_progress: tuple[type, ...] = ()
@@ -204,6 +207,10 @@ class LoweringContext:
     has_monotonic_sorts: bool = False
     monotonic_calls: dict[str, Span] = field(default_factory=dict[str, Span])
     """The first call such as `Round(0)` of each monotonic sort, by its name."""
+    raised: dict[Span, type] = field(default_factory=dict[Span, type])
+    """The class of each `raise` statement."""
+    caught: tuple[type, ...] = ()
+    """The user's exceptions that the enclosing `try` statements catch, in any caller."""
     omitted_handlers: dict[Site, Span] = field(default_factory=dict[Site, Span])
 
     def __post_init__(self) -> None:

@@ -6,7 +6,7 @@ import ast
 from collections.abc import Callable
 from typing import Final
 
-from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
@@ -21,6 +21,7 @@ from modelcheck.ir.types import (
     is_mutable,
 )
 from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.span import Span
 
 IDENTITY: Final = "operator.is_"
 """The name of the generated function for `is`."""
@@ -32,6 +33,23 @@ class NeedsStatement(LoweringError):
     def __init__(self, diagnostic: Diagnostic | None, node: ast.expr) -> None:
         super().__init__(diagnostic)
         self.node = node
+
+
+class GeneratorCall(NeedsStatement):
+    """Asks the statement around the call `node` of a generator to pass it a consumer."""
+
+
+def caught_raises(context: LoweringContext, *code: Node) -> dict[Span, st.Fail]:
+    """Return the `raise` statements of `code` and its callees that an enclosing `try` catches."""
+    found: dict[Span, st.Fail] = {}
+    for node in walk(*code) if context.caught else ():
+        if isinstance(node, ex.Call):
+            found |= caught_raises(context, *node.function.body)
+        elif isinstance(node, st.Fail) and issubclass(
+            context.raised.get(node.span, object), context.caught
+        ):
+            found[node.span] = node
+    return found
 
 
 def is_mutable_inside(type_: Type) -> bool:

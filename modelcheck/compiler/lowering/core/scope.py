@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from functools import lru_cache
 from itertools import starmap
+from types import FunctionType
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.lowering.core.access_paths import may_read_item
@@ -193,6 +194,12 @@ class Scope:
                 return True
             case _:
                 return self.resolve_instance(node) is not None
+
+    def is_bound_helper(self, node: ast.AST) -> bool:
+        """Return whether `node` is a method of an instance, such as `self.send`."""
+        if isinstance(node, ast.Attribute) and (instance := self.resolve_instance(node.value)):
+            return isinstance(getattr(instance.cls, node.attr, None), FunctionType)
+        return False
 
     def callee_scope(
         self,

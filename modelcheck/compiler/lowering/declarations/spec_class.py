@@ -108,7 +108,7 @@ def _is_users(method: Method) -> bool:
 
 def check_unused_helpers(members: Members, context: LoweringContext) -> None:
     """Lower uncalled helpers too, so that their errors are reported."""
-    called = {key.function for key in context.functions}
+    called = {key.function for key in context.functions} | context.higher_order_helpers
     helpers = (method for method in members.methods if method.mark is None and _is_users(method))
     uncalled = (helper for helper in helpers if helper.function not in called)
     lower_each(uncalled, _check_helper, context)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Container, Iterable
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.lowering.calls import helper_calls
+from modelcheck.compiler.lowering.calls.closures import inline_predicate
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import signature_error
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError, raise_first
@@ -110,6 +111,10 @@ def _lower_formula_block(
                     _lower_formula_block([*then, *rest], body, definition),
                     _lower_formula_block([*otherwise, *rest], body, definition),
                 )
+            case ast.FunctionDef() | ast.Assign() if inlined := inline_predicate(
+                statement, statements[index + 1 :], definition, scope
+            ):
+                return _lower_formula_block(inlined, body, definition)
             case _:
                 raise _statement_in_formula_error(statement, scope)
     problem, hint = "may end without returning a formula", "end every path with `return`"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from types import FunctionType
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch, type_errors, unions
@@ -153,11 +154,11 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
     cls, text = instance.cls, ast.unparse(node)
     if callable(getattr(cls, node.attr, None)) or node.attr in instance.arguments:
         hint = f"`{node.attr}` is a method: call it, as `{text}(...)`"
+        if _is_called_later(node, scope):
+            raise _method_as_value_error(node, scope)
         calls = (call for call in scope.nodes() if isinstance(call, ast.Call))
         if any(
-            node in (*x.args, *(k.value for k in x.keywords))
-            and isinstance(x.func, ast.Attribute)
-            and x.func.attr not in MUTATING_METHODS
+            node in (*x.args, *(k.value for k in x.keywords)) and _may_take_callback(x.func, scope)
             for x in calls
         ):
             hint = f"call `{text}(...)` here, and pass its result"
@@ -172,6 +173,32 @@ def unknown_field_diagnostic(node: ast.Attribute, instance: Instance, scope: Sco
             hint = hint or f"use one of its fields, {quote_names(instance.fields)}, or declare it"
         hint = hint or f"declare it in the class, and initialise it: `{node.attr}: Type = ...`"
     return UnknownField(node.attr, cls.__name__, hint, span=scope.attribute_span(node))
+
+
+def _is_called_later(method: ast.Attribute, scope: Scope) -> bool:
+    """Return whether a method is put in a dict, or in a local that is called."""
+    nodes = scope.nodes()
+    called = {ast.unparse(node.func) for node in nodes if isinstance(node, ast.Call)}
+    return any(
+        isinstance(node, ast.Dict) or ast.unparse(node.targets[0]) in called
+        for node in nodes
+        if isinstance(node, ast.Dict | ast.Assign) and method in ast.walk(node)
+    )
+
+
+def _may_take_callback(callee: ast.expr, scope: Scope) -> bool:
+    if isinstance(callee, ast.Attribute):
+        return callee.attr not in MUTATING_METHODS
+    module = getattr(name_resolution.lookup_qualified(callee, scope), "__module__", "")
+    return scope.context.loaded.local_module(module) is not None
+
+
+def _method_as_value_error(node: ast.Attribute, scope: Scope) -> LoweringError:
+    text, span = ast.unparse(node), scope.span(node)
+    hint = f"call `{text}(...)` where it is needed; to choose a method, use `if` or `match`"
+    return LoweringError(
+        NotAValue(text, "a method", hint, span=span, is_mistake=False, keeps_meaning=True)
+    )
 
 
 def is_old_self(node: ast.expr, scope: Scope) -> bool:
@@ -240,6 +267,8 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
                 inference.widen_slot(scope.context.classes[name], node.attr, span)
             if type_ != ty.NEVER:
                 return ex.Attribute(operand, node.attr, type_, span=span)
+            if isinstance(getattr(scope.context.classes.get(name), node.attr, None), FunctionType):
+                raise _method_as_value_error(node, scope)
             names = [name for name, _ in fields]
             hint = did_you_mean(node.attr, names) or f"its fields are {', '.join(names) or 'none'}"
         case ty.SortType() if node.attr == "index":

@@ -33,7 +33,7 @@ from modelcheck.loader.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.loader.syntax.language_imports import import_hint
 from modelcheck.loader.syntax.traversal import unqualified_name, walk
 from modelcheck.source.quoting import did_you_mean
-from modelcheck.source.span import Span
+from modelcheck.source.span import Span, is_in_source_order
 
 MISSING: Final = object()
 """Sentinel for an unresolved name."""
@@ -75,6 +75,9 @@ def reject_exception_object(node: ast.expr, scope: Scope) -> None:
     """Raise `LoweringError` if `node` is a local that may hold an exception."""
     if isinstance(node, ast.Name) and (cls := scope.exceptions.get(node.id)):
         hint = "compiled code can only print or log an exception, before the next `yield`"
+        if is_in_source_order(scope.statements):
+            hint = f'compiled code can only print or log `{node.id}`: store "{cls.__name__}", '
+            hint += "or return the data instead of raising it"
         raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
 
 

@@ -82,17 +82,30 @@ def bind_class(node: ast.Name, cls: type) -> None:
     setattr(node, BOUND_CLASS, cls)
 
 
-def specialised_method(
-    method: FunctionType, cls: type, definition: ast.FunctionDef, context: LoweringContext
+def copy_function(
+    method: FunctionType,
+    definition: ast.FunctionDef,
+    inferred: Sequence[str],
+    context: LoweringContext,
 ) -> FunctionType:
-    """Return the copy of a method for `cls`, with `definition` and an inferred result."""
+    """Return a function with another definition, and without the annotations of `inferred`."""
     function = FunctionType(
         method.__code__, method.__globals__, None, method.__defaults__, method.__closure__
     )
     function.__kwdefaults__ = method.__kwdefaults__
-    function.__annotations__ = evaluated_annotations(method, context.loaded) | {"return": Any}
-    function.__qualname__ = f"{cls.__name__}.{method.__name__}"
+    function.__annotations__ = evaluated_annotations(method, context.loaded) | dict.fromkeys(
+        inferred, Any
+    )
     setattr(function, GENERATED_DEFINITION, definition)
+    return function
+
+
+def specialised_method(
+    method: FunctionType, cls: type, definition: ast.FunctionDef, context: LoweringContext
+) -> FunctionType:
+    """Return the copy of a method for `cls`, with `definition` and an inferred result."""
+    function = copy_function(method, definition, ["return"], context)
+    function.__qualname__ = f"{cls.__name__}.{method.__name__}"
     key = method, cls, ast.unparse(definition.args)
     return context.specialised_methods.setdefault(key, function)
 

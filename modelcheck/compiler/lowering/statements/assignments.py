@@ -11,7 +11,7 @@ from modelcheck.compiler.lowering.core import dispatch, type_errors
 from modelcheck.compiler.lowering.core.access_paths import read_place
 from modelcheck.compiler.lowering.core.builders import as_list, compare, integer, reject_iterator
 from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, has_effect
+from modelcheck.compiler.lowering.core.effects import NeedsStatement, caught_raises, has_effect
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import lvalues, tuple_unions
 from modelcheck.compiler.lowering.expressions.comprehensions import unpack_error
@@ -103,6 +103,8 @@ def _lower_single_assignment(
                 scope.invalidate_field_narrowing()
                 lvalues.narrow_after_assignment(place, call, scope)
                 return [CallStmt(call, place, span=span)]
+            if caught_raises(scope.context, call):
+                return _assign(target, call, scope, node)
     return _assign(target, dispatch.lower_expr(value, scope, expected), scope, node)
 
 

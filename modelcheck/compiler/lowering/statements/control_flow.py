@@ -11,6 +11,7 @@ from typing import NamedTuple
 from modelcheck.compiler.lowering.core import dispatch, narrowing
 from modelcheck.compiler.lowering.core.builders import as_list, none
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals
 from modelcheck.compiler.lowering.core.type_errors import format_type
 from modelcheck.compiler.lowering.expressions import comprehensions, lvalues
@@ -110,7 +111,7 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
         iterable = as_list(iterable)
     names, nested = comprehensions.loop_targets(node.target, iterable, scope)
     before = save_flow_state(scope)
-    _invalidate_narrowing(node, scope)
+    invalidate_narrowing(node, scope)
     names = {lvalues.local_name_for(name, type_, scope): type_ for name, type_ in names.items()}
     for name, type_ in names.items():
         _declare_target(name, type_, node.target, scope)
@@ -130,7 +131,7 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     breaks, scope.breaks = scope.breaks, outer_breaks
     scope.overwritten |= outer_overwritten
     restore_flow_state(scope, before)  # the body may run zero times
-    _invalidate_narrowing(node, scope)
+    invalidate_narrowing(node, scope)
     unpack = comprehensions.is_unpacked_by_loop(node.target, nested)
     return For(tuple(names), unpack, iterable, body, span=scope.span(node)), breaks
 
@@ -149,8 +150,8 @@ def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> N
     scope.invalidate_narrowing("local", name)
 
 
-def _invalidate_narrowing(node: ast.For, scope: Scope) -> None:
-    """Discard narrowed types that the loop may write, since it can iterate again."""
+def invalidate_narrowing(node: ast.For | ast.Try, scope: Scope) -> None:
+    """Discard narrowed types that a statement may write before it repeats or raises."""
     names = set(block_locals([node]))
     fields, calls_helper = written_fields(node, scope)
     scope.discard_narrowing(
@@ -173,6 +174,8 @@ def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
             case ast.Call(func=ast.Attribute(value=receiver)):
                 fields |= _mentioned_fields(receiver, scope)
                 calls_helper = calls_helper or scope.is_helper_receiver(receiver)
+            case ast.Attribute() if scope.context.inference.extensions >= Extensions.OBJECTS:
+                calls_helper = calls_helper or scope.is_bound_helper(child)  # as a callback
             case _:
                 pass
     return fields, calls_helper

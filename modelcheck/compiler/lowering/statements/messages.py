@@ -17,6 +17,7 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions.lvalues import store_temporary
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.record_classes import own_display_method
+from modelcheck.compiler.lowering.resolution.source_lookup import find_definition
 from modelcheck.ir.expr import Constant, Expr, Literal, Local
 from modelcheck.ir.stmt import Fail, Stmt
 from modelcheck.ir.type_relations import nested_types
@@ -26,7 +27,7 @@ from modelcheck.lang.lazy_annotations import written_members
 from modelcheck.loader.errors.expressions import FailWithoutMessage, RaiseStatement
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.source.span import is_generated
+from modelcheck.source.span import Span, is_generated
 
 _LOG_LEVELS: Final = frozenset({"debug", "info", "warning", "error", "critical"})
 
@@ -79,7 +80,42 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     ):
         raise LoweringError(RaiseStatement(span=span))
     arguments = [*call.args, *(keyword.value for keyword in call.keywords)] if call else []
-    return (*_evaluate(arguments, scope, is_failure=True), Fail(ast.unparse(node.exc), span=span))
+    is_caught = issubclass(cls, scope.context.caught)
+    if scope.context.raised.setdefault(span, cls) is not cls and scope.context.caught:
+        raise LoweringError(RaiseStatement(span=span))
+    if is_caught and not _only_stores_arguments(
+        cls, call or ast.Call(node.exc, [], []), scope, span
+    ):
+        hint = "to catch it, remove its methods, and pass its arguments by position"
+        raise LoweringError(UnsupportedType(cls.__name__, hint, span=span))
+    failure = Fail(ast.unparse(node.exc), span=span)
+    return (*_evaluate(arguments, scope, is_failure=not is_caught), failure)
+
+
+def _only_stores_arguments(cls: type, call: ast.Call, scope: Scope, span: Span) -> bool:
+    """Return whether constructing an exception can neither fail nor have an effect."""
+    methods = [name for name, member in written_members(cls).items() if callable(member)]
+    if call.keywords or methods != ["__init__"] or not all(map(_is_plain_exception, cls.__bases__)):
+        return _is_plain_exception(cls) and not call.keywords
+    _, definition = find_definition(vars(cls)["__init__"], scope.context, span, cls.__name__)
+    names = [parameter.arg for parameter in definition.args.args]
+    for statement in definition.body:
+        match statement:
+            case ast.Assign([ast.Attribute(ast.Name("self"), field)], value) if not hasattr(
+                cls, field
+            ):
+                values = [value]
+            case ast.Expr(ast.Call(callee, values, [])) if (
+                ast.unparse(callee) == "super().__init__"
+            ):
+                pass
+            case _:
+                return False
+        parts = (part for value in values for part in _displayed_values(value, scope))
+        if any(ast.unparse(part) not in names for part in parts):
+            return False
+    omitted = len(names) - 1 - len(call.args)
+    return 0 <= omitted <= len(definition.args.defaults) and not definition.args.kwonlyargs
 
 
 def lower_exception_binding(node: ast.stmt, scope: Scope) -> tuple[Stmt, ...] | None:

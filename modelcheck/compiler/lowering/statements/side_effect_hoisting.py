@@ -15,11 +15,13 @@ from collections.abc import Iterator, Sequence
 from copy import copy
 from typing import TypeVar
 
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import COMPREHENSIONS, Scope
 from modelcheck.compiler.lowering.expressions.lvalues import fresh_local_name
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.compiler.lowering.statements.messages import is_fail_call
 from modelcheck.lang import require
+from modelcheck.loader.syntax.traversal import all_names, bound_names, renamed, walk
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -38,6 +40,14 @@ def new_temporary(hint: str, scope: Scope) -> str:
     name = fresh_local_name(hint, scope)
     scope.local_names |= {name}
     return name
+
+
+def new_list(origin: ast.expr, scope: Scope) -> tuple[ast.stmt, ast.Name]:
+    """Return `items = []` and its local, whose name is the same in each round of inference."""
+    name = f"_items_{origin.lineno}_{origin.col_offset}_{origin.end_col_offset}"
+    scope.local_names |= {name}
+    empty = locate(ast.List([], ast.Load()), origin)
+    return assignment(name, empty), locate(ast.Name(name, ast.Load()), origin)
 
 
 def locate(tree: _N, source: ast.AST) -> _N:
@@ -170,11 +180,30 @@ class _Hoister:
                     ast.Compare(middle, ops, others),
                 ]
                 self.replacements[node] = locate(ast.BoolOp(ast.And(), tests), node)
+            case ast.ListComp(generators=[loop]) if (
+                isinstance(self.effect, ast.Call)
+                and not self._has_effect(loop.iter)
+                and self.scope.context.inference.needs_extensions(Extensions.OBJECTS)
+            ):
+                self.replacements[node] = self._build_in_loop(node)
             case _ if node is self.effect:
                 self.replacements[node] = self._save(node)
             case _:
                 return self._hoist_from(list(_operands(node)))
         return True
+
+    def _build_in_loop(self, node: ast.ListComp) -> ast.Name:
+        """Evaluate a comprehension with one `for` by a loop, whose variables are new."""
+        source, targets = node.generators[0].iter, all_names(node.generators[0].target)
+        self.scope.local_names |= {*bound_names(walk(node))}  # a new name must not be captured
+        node = renamed(node, {name: new_temporary(name, self.scope) for name in targets})
+        start, result = new_list(node, self.scope)
+        append = ast.Attribute(result, "append", ast.Load())
+        body: ast.stmt = ast.Expr(ast.Call(append, [node.elt], []))
+        for test in reversed(node.generators[0].ifs):
+            body = ast.If(test, [body], [])
+        self.prelude += start, ast.For(node.generators[0].target, source, [body], [])
+        return result
 
     def _save(self, node: ast.expr) -> ast.Name:
         name = new_temporary("value", self.scope)
@@ -192,6 +221,8 @@ class _Hoister:
     def _is_invariant(self, node: ast.expr) -> bool:
         match node:
             case ast.Constant() | ast.Lambda() | ast.List(elts=[]) | ast.Dict(keys=[]):
+                return True
+            case ast.Attribute() if self.scope.is_bound_helper(node):
                 return True
             case ast.Name(id=name):
                 return not self._is_rebound(name)

@@ -14,12 +14,14 @@ other `try` that a process generates is presumed to catch nothing; see `runner.s
 from __future__ import annotations
 
 import ast
+import builtins
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope, assigned_names
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
 from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
@@ -31,7 +33,7 @@ from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import BagType, IntType, ListKind, ListType, MapType, SetType, Type
 from modelcheck.lang import require
 from modelcheck.loader.errors.expressions import TryStatement
-from modelcheck.loader.syntax.traversal import located
+from modelcheck.loader.syntax.traversal import located, unqualified_name
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated, origin_of
@@ -51,12 +53,32 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
     """
     if is_generated(node):
         return _lower_generated_try(node, scope)
+    caught = {handler: _user_exceptions(handler, scope) for handler in node.handlers}
+    if (
+        all(caught.values())
+        and not node.finalbody
+        and scope.context.inference.needs_extensions(Extensions.OBJECTS)
+    ):
+        return scope.context.visitors.user_try(node, caught, scope)
     statements, falls_through = dispatch.lower_block(_desugar(node, scope), scope)
     lines = range(node.lineno, node.handlers[0].lineno)
     calls = (child for child in walk(*statements) if isinstance(child, Call))
     if any(call.span.line in lines for call in calls):  # a property or a special method
         raise LoweringError(TryStatement(span=scope.span(node)))
     return statements, falls_through
+
+
+def _user_exceptions(handler: ast.ExceptHandler, scope: Scope) -> tuple[type, ...]:
+    """Return the classes that a handler catches, if the user's files define them all."""
+    nodes = handler.type.elts if isinstance(handler.type, ast.Tuple) else [handler.type]
+    classes = tuple(
+        cls
+        for cls in (node and lookup_qualified(node, scope) for node in nodes)
+        if isinstance(cls, type) and issubclass(cls, Exception)
+        if scope.context.loaded.local_module(cls.__module__)
+    )
+    is_rebound = handler.name in {*scope.locals, *scope.local_names}
+    return classes if len(classes) == len(nodes) and not is_rebound else ()
 
 
 class _Remainder(ast.Try):
@@ -178,7 +200,16 @@ class _LookupFinder:
         )
 
     def refuse(self) -> NoReturn:
-        raise LoweringError(TryStatement(span=self.scope.span(self.statement)))
+        span = self.scope.span(self.statement)
+        if self.statement.finalbody or is_generated(self.statement):
+            raise LoweringError(TryStatement(span=span))
+        for name in (
+            unqualified_name(handler.type or handler) for handler in self.statement.handlers
+        ):
+            if hasattr(builtins, name) and f"raise {name}" in self.scope.unit.source.text:
+                hint = f"if it is for your `raise {name}`, raise and catch a subclass instead"
+                raise LoweringError(TryStatement(hint, span=span))
+        raise LoweringError(TryStatement(span=span))
 
     def caught_classes(self, handler: ast.ExceptHandler) -> Sequence[type[Exception]]:
         nodes = handler.type.elts if isinstance(handler.type, ast.Tuple) else [handler.type]

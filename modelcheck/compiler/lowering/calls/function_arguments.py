@@ -1,0 +1,215 @@
+"""Specialise a helper for the functions that a call passes to it, by closure conversion.
+
+    def ping(self, send):        node.ping(lambda m: self.post(n, m))
+        send(Ping())       ->    def ping(self, send, *, n_1):  m_1 = Ping(); spec_1.post(n_1, m_1)
+
+The locals that a function captures become parameters.  For a method of an object, that is the
+object: `node.ping(outbox.append)` passes `outbox`, and the copy calls `send.append`.  A generator
+is a helper that calls its consumer at each `yield`, so their effects interleave as in CPython.
+"""
+
+from __future__ import annotations
+
+import ast
+from copy import copy, deepcopy
+from itertools import chain, count
+from types import BuiltinFunctionType, FunctionType
+from typing import Final, NoReturn
+
+from modelcheck.compiler.lowering.core import dispatch
+from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.effects import GeneratorCall
+from modelcheck.compiler.lowering.core.scope import Scope, block_locals
+from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.ir.collection_methods import MUTATING_METHODS
+from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.types import RecordType
+from modelcheck.loader.errors.expressions import UnsupportedCall
+from modelcheck.loader.syntax.leading_guards import names_in
+from modelcheck.loader.syntax.traversal import (
+    all_names,
+    bound_names,
+    is_name,
+    located,
+    renamed,
+    walk,
+)
+
+CONSUMER: Final = "the consumer"
+"""The keyword by which a generator is given the function to call at each `yield`."""
+
+
+class LoopBody(ast.expr):
+    """The body of a `for`, as a function of its target."""
+
+    _fields = ("target", "body")
+    target: ast.expr
+    body: list[ast.stmt]
+
+
+class Specialiser(ast.NodeTransformer):
+    """Rewrites copies of a helper's definition and of a call of it."""
+
+    def __init__(
+        self, definition: ast.FunctionDef, call: ast.Call, scope: Scope, spec_name: str | None
+    ) -> None:
+        """`spec_name` is the helper's name for the caller's `self`, if it has one."""
+        self.definition, self.scope = deepcopy(definition), scope
+        self.call = located(ast.Call(call.func, [*call.args], [*map(copy, call.keywords)]), call)
+        self.taken = {*all_names(definition, call), *bound_names(walk(definition))}
+        self.spec_name = spec_name or self._fresh("spec")
+        self.consumer: ast.Name | None = None
+        self.functions: dict[str, ast.expr] = {}
+        """What replaces each parameter."""
+
+    def specialise(self, *, is_method: bool, is_same_module: bool) -> None:
+        """Substitute each function argument.  Raises: `LoweringError` if one cannot move."""
+        signature, call = self.definition.args, self.call
+        positional = [*signature.posonlyargs, *signature.args][1 if is_method else 0 :]
+        for index, parameter in enumerate(positional[: len(call.args)]):
+            call.args[index] = self._convert(parameter.arg, call.args[index], is_same_module)
+        for keyword in call.keywords.copy():
+            if keyword.arg == CONSUMER:
+                keyword.arg = self._add_parameter("consumer")
+                self.consumer = ast.Name(keyword.arg, ast.Load())
+            keyword.value = self._convert(str(keyword.arg), keyword.value, is_same_module)
+        block = ast.Module(self.definition.body, [])
+        if rebound := self.functions.keys() & bound_names(walk(block)):
+            self._refuse(f"do not assign to its parameter `{min(rebound)}`")
+        self.definition.body = self.visit(block).body
+
+    def _convert(self, parameter: str, argument: ast.expr, is_same_module: bool) -> ast.expr:
+        """Record the function that `argument` is, if any; return what to pass in its place."""
+        scope = self.scope
+        is_global = type(lookup_qualified(argument, scope)) in {FunctionType, BuiltinFunctionType}
+        if scope.is_bound_helper(argument):
+            pass
+        elif (
+            is_global
+            or isinstance(argument, ast.Lambda | LoopBody)
+            or self._is_consumed_at_once(parameter, argument)
+        ):
+            if not is_same_module:
+                self._refuse(
+                    "it is in another file: pass it only bound methods, and make it return a list "
+                    "if it yields"
+                )
+        elif isinstance(argument, ast.Attribute) and _is_method_of_value(argument, scope):
+            receiver = ast.Name(parameter, ast.Load())
+            self.functions[parameter] = ast.Attribute(receiver, argument.attr, ast.Load())
+            return argument.value
+        else:
+            return argument
+        self.functions[parameter] = self._capture(argument)
+        return located(ast.Constant(None), argument)
+
+    def _is_consumed_at_once(self, parameter: str, argument: ast.expr) -> bool:
+        """Return whether `argument` calls a generator, and nothing runs before its only use."""
+        match self.definition.body[1 if ast.get_docstring(self.definition) else 0 :]:
+            case [ast.For(iter=use) | ast.Expr(ast.Call(ast.Attribute(), [use])), *_] if (
+                is_name(use, parameter) and all_names(self.definition).count(parameter) == 1
+            ):
+                try:
+                    dispatch.lower_expr(argument, self.scope)
+                except GeneratorCall as request:
+                    return request.node is argument
+                return False
+            case _:
+                return False
+
+    def _capture(self, function: ast.expr) -> ast.expr:
+        """Pass the caller's locals that `function` reads; return it in the helper's names."""
+        scope, free = self.scope, names_in(function) - _own_names(function)
+        renaming = {scope.self_name: self.spec_name} if scope.self_name else {}
+        for name in sorted(free & {*scope.locals, *scope.local_names}):
+            renaming[name] = self._add_parameter(name)
+            keyword = ast.keyword(renaming[name], ast.Name(name, ast.Load()))
+            self.call.keywords.append(located(keyword, function))
+        inner = bound_names(walk(self.definition)[1:])
+        if hidden := (free - renaming.keys()) & {*inner, "super"}:
+            self._refuse(f"`{min(hidden)}` has another meaning in it: use another name")
+        return renamed(function, renaming)
+
+    def visit_Name(self, node: ast.Name) -> ast.expr:
+        if node.id not in self.functions:
+            return node
+        function = deepcopy(self.functions[node.id])
+        if isinstance(function, ast.Attribute):  # it may come from another file
+            for part in walk(function):
+                ast.copy_location(part, node)
+        return function
+
+    def visit_Expr(self, node: ast.Expr) -> ast.stmt | list[ast.stmt]:
+        match node.value:
+            case ast.YieldFrom(items) if self.consumer:
+                item = self._fresh("item")
+                body = ast.Expr(ast.Yield(ast.Name(item, ast.Load())))
+                loop = ast.For(ast.Name(item, ast.Store()), items, [body], [])
+                return self.visit(located(loop, node))
+            case ast.Yield(ast.expr() as value) if self.consumer:
+                node.value = located(ast.Call(copy(self.consumer), [value], []), node)
+            case _:
+                pass
+        self.generic_visit(node)
+        return self._inline_calls(node)
+
+    def _inline_calls(self, node: ast.stmt) -> list[ast.stmt]:
+        match node:
+            case ast.Expr(ast.Call(ast.Lambda() | LoopBody() as function, values, [])):
+                fresh = {name: self._fresh(name) for name in sorted(_own_names(function))}
+                inlined = _inline(renamed(function, fresh), values)
+                parts = (self._inline_calls(located(statement, node)) for statement in inlined)
+                return [*chain.from_iterable(parts)] or [node]
+            case _:
+                return [node]
+
+    def _add_parameter(self, hint: str) -> str:
+        name = self._fresh(hint)
+        self.definition.args.kwonlyargs.append(located(ast.arg(name), self.definition))
+        self.definition.args.kw_defaults.append(None)
+        return name
+
+    def _fresh(self, hint: str) -> str:
+        name = next(name for n in count(1) if (name := f"{hint}_{n}") not in self.taken)
+        self.taken.add(name)
+        return name
+
+    def _refuse(self, hint: str) -> NoReturn:
+        name, span = ast.unparse(self.call.func), self.scope.span(self.call)
+        raise LoweringError(UnsupportedCall(name, hint, span=span))
+
+
+def _inline(function: ast.expr, values: list[ast.expr]) -> list[ast.stmt]:
+    """Return the statements of a call whose result is unused; none unless the arguments match."""
+    match function:
+        case LoopBody(target=target, body=body) if ast.Continue in map(type, walk(function)):
+            return [ast.For(target, ast.List(values, ast.Load()), body, [])]
+        case LoopBody(target=target, body=body):
+            return [ast.Assign([target], values[0]), *body]
+        case ast.Lambda(ast.arguments([], names, None, [], [], None, []), result) if len(
+            names
+        ) == len(values):
+            pairs = zip(names, values, strict=True)
+            stores = (ast.Assign([ast.Name(name.arg, ast.Store())], value) for name, value in pairs)
+            return [*stores, ast.Expr(result)]
+        case _:
+            return []
+
+
+def _own_names(function: ast.expr) -> set[str]:
+    if isinstance(function, ast.Lambda):
+        return {*bound_names(walk(function.args)), *block_locals([function.body])}
+    return set(block_locals([function]))
+
+
+def _is_method_of_value(node: ast.Attribute, scope: Scope) -> bool:
+    try:
+        members = union_members(dispatch.lower_expr(node.value, scope).type)
+    except LoweringError:
+        return False
+    return all(
+        isinstance(getattr(scope.context.classes.get(member.name), node.attr, None), FunctionType)
+        if isinstance(member, RecordType)
+        else node.attr in MUTATING_METHODS
+        for member in members
+    )

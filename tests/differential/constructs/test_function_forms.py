@@ -1,0 +1,261 @@
+"""Callbacks, generators and caught exceptions agree with the Python tier."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from textwrap import indent
+
+import pytest
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.python_tier import PRELUDE, check, violations
+
+from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.compiler.pipeline import lower
+from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.runner.speculation import FIRST_INTEGERS
+from modelcheck.source.diagnostic import SpecError
+
+TEMPLATE = """\
+class Stale(ValueError): ...
+class Old(Stale):
+    def __init__(self, k):
+        super().__init__(f"old {k}")
+        self.k = k
+
+def total(*items):
+    return sum(items)
+
+def twice(f, k):
+    return f(f(k))
+
+@dataclass
+class Peer:
+    n: int = 0
+    def add(self, k):
+        self.n += k
+    def tell(self, send, k):
+        send(self.n)
+        self.n += k
+        send(self.n + k)
+    def relay(self, send, k):
+        self.tell(lambda m: send(m + self.n), k)
+    def run(self, k):
+        yield self.n
+        self.n += 1
+        if k == 1:
+            return
+        yield self.n + k
+    def both(self, k):
+        yield from self.run(k)
+        yield from [7]
+    def guarded(self):
+        try:
+            yield 1
+        except Stale:
+            self.n = 9
+    def valid(self, k):
+        if k == self.n:
+            raise Stale
+        return k
+    def handle(self, k):
+        self.n += 1
+        for i in range(k):
+            if i == self.n - 1:
+                raise Old(k)
+            self.n += i
+        return self.valid(k + 1) + 1
+
+class S(Spec):
+    peer: Peer = Peer()
+    other: Peer = Peer()
+    log: list[int] = []
+    last: int | None = 0
+    steps: int = 0
+    def send(self, m):
+        self.log.append(m)
+    def forget(self, m):
+        self.last = None
+    def shift(self, m):
+        return m + self.steps
+    def send_all(self, messages):
+        for m in messages:
+            self.log.append(m + self.peer.n)
+    def send_later(self, messages):
+        self.peer.n = 5
+        self.log.extend(messages)
+    @invariant
+    def small(self):
+        return sum(self.log) < 6
+    @final
+    def done(self):
+        return True
+    @action
+    def step(self, k: int):
+        require(k in range(3) and self.steps < 2)
+        self.steps += 1
+"""
+
+COMPILED = {
+    "method of the spec": "self.peer.tell(self.send, k); self.peer.tell(k=k, send=self.forget)",
+    "method of an object": "self.peer.tell(self.other.add, k)",
+    "method of the receiver": "self.peer.tell(self.peer.add, k)",
+    "method of a list": "out = []; self.peer.tell(out.append, k); self.log += out",
+    "method before an effect": "self.send(k); self.peer.tell(self.send, self.log.pop())",
+    "captured local": "self.peer.relay(lambda m: self.send(m * k + self.peer.n), 1)",
+    "results": "self.last = twice(self.shift, k) + twice(lambda m: m + k, 1)",
+    "narrowed field": """\
+peer = self.peer
+if self.last is not None:
+    for i in range(2):
+        self.log.append(5 if self.last is None else 1)
+        peer.tell(self.forget, i)""",
+    "extend": "self.log.extend(self.peer.both(k))",
+    "collected": "self.send(self.peer.n + sum(self.peer.both(k)))",
+    "interleaved loop": """\
+for m in self.peer.both(k):
+    if m == 1:
+        continue
+    self.peer.n += k
+    self.send(m)""",
+    "generator as an argument": "self.send_all(self.peer.run(k))",
+    "handlers": """\
+try:
+    self.send(self.peer.handle(k))
+except Old as error:
+    print(error)
+    self.last = 1
+except Stale:
+    self.last = 2
+else:
+    self.last = 3""",
+    "continue in a handler": """\
+for i in range(2):
+    try:
+        reply = self.peer.handle(k + i)
+    except Stale:
+        continue
+    self.send(reply)""",
+    "nested handlers": """\
+try:
+    try:
+        if k and self.peer.handle(k) > 1:
+            return
+    except Old:
+        self.peer.valid(k)
+    self.send(1)
+except Stale:
+    self.send(2)""",
+    "raise in a consumer": """\
+try:
+    for m in self.peer.run(k):
+        self.send(self.other.valid(m - k))
+except Stale:
+    self.last = None""",
+    "pop in a comprehension": """\
+self.log += [1, 2, k]
+self.log = [self.log.pop() + k for k in range(k + 1) if k != 1] + [k]""",
+    "defensive raise": """\
+match self.last:
+    case None:
+        return
+    case int():
+        return
+raise ValueError(k)""",
+}
+
+REWRITES = {
+    "break": (
+        "for m in self.peer.run(k):\n    break",
+        "`list(self.peer.run(k))`",
+        "for m in list(self.peer.run(k)):\n    break",
+    ),
+    "accumulator": (
+        "t = 0\nfor m in self.peer.run(k):\n    t += m\nself.last = t",
+        "`list(self.peer.run(k))`",
+        "t = 0\nfor m in list(self.peer.run(k)):\n    t += m\nself.last = t",
+    ),
+    "late consumer": (
+        "self.send_later(self.peer.run(k))",
+        "`list(self.peer.run(k))`",
+        "self.send_later(list(self.peer.run(k)))",
+    ),
+    "builtin exception": (
+        "try:\n    if k: raise ValueError\nexcept ValueError:\n    self.last = k",
+        "catch a subclass",
+        "try:\n    if k: raise Stale\nexcept Stale:\n    self.last = k",
+    ),
+    "chosen method": (
+        "handler = self.send if k else self.forget\nhandler(k)",
+        "`if`",
+        "if k: self.send(k)\nelse: self.forget(k)",
+    ),
+    "dispatch": (
+        "table = {0: self.send, 1: self.peer.add}\ntable[k % 2](k)",
+        "`match",
+        "match k % 2:\n    case 0: self.send(k)\n    case 1: self.peer.add(k)",
+    ),
+}
+
+NOT_COMPILED = {
+    "yield in a try": "for m in self.peer.guarded():\n    self.last = self.other.valid(k)",
+    "short circuit": "self.last = int(any(self.peer.run(k)))",
+    "attribute": "try:\n    self.peer.handle(k)\nexcept Old as e:\n    self.last = e.k",
+    "any exception": "try:\n    self.peer.handle(k)\nexcept Exception:\n    pass",
+    "raise in all": "try:\n    x = all(self.peer.valid(i) for i in [k])\nexcept Stale:\n    pass",
+    "callback and obstacle": "self.last = twice(self.shift, k); self.peer.tell(self.send, id(k))",
+}
+
+
+def spec_text(body: str) -> str:
+    return TEMPLATE + indent(body, " " * 8) + "\n"
+
+
+def lowered(text: str) -> LoadedSpec:
+    file = load_spec_file(Path("spec.py"), {}, text=PRELUDE + text)
+    return lower(replace(file, presumed_integers=FIRST_INTEGERS), "S")
+
+
+def assert_agrees(text: str) -> None:
+    compiled = SemanticsComparison(LazyStateSpace(lowered(text))).compare_states()
+    expected = check(text)
+    assert (compiled.states, compiled.errors) == (expected.statistics.distinct, 0)
+    assert (("small", False) in compiled.truths) == ("small" in violations(expected))
+
+
+def obstacles(body: str):
+    with pytest.raises(SpecError) as raised:
+        lowered(spec_text(body))
+    assert not any(note.rejects for note in raised.value.diagnostics)
+    return raised.value.diagnostics
+
+
+@pytest.mark.parametrize("form", COMPILED)
+def test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier(form):
+    assert_agrees(spec_text(COMPILED[form]))
+
+
+@pytest.mark.parametrize("form", REWRITES)
+def test_the_rewrite_that_a_note_suggests_is_compiled(form):
+    body, advice, rewritten = REWRITES[form]
+    assert all(advice in note.help for note in obstacles(body))
+    assert_agrees(spec_text(rewritten))
+
+
+@pytest.mark.parametrize("form", NOT_COMPILED)
+def test_a_near_miss_is_left_to_the_python_tier(form):
+    assert len(obstacles(NOT_COMPILED[form])) == 1
+
+
+def test_a_local_predicate_of_a_temporal_claim_is_its_lambda():
+    start = spec_text("pass") + "    @temporal\n    def ends(self):\n        "
+    named = "def over(): return self.steps == 2\n        return eventually(over)"
+    direct = "return eventually(lambda: self.steps == 2)"
+    assert lowered(start + named).module.temporal == lowered(start + direct).module.temporal
+
+
+def test_a_list_can_replace_a_variable_number_of_arguments():
+    body = "self.send(k); self.last = total(*self.log)"
+    assert "declare `*items` as `items`" in obstacles(body)[0].help
+    assert_agrees(spec_text(body).replace("(*", "("))
