@@ -394,7 +394,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             return state
         points_to = state[root]
         if is_repeated_up_to(points_to.shape, path):
-            self.diagnostics.append(checks.SharedEntries(root.name, span=span))
+            self.diagnostics.append(checks.SharedEntries(root.name, _attributes(path), span=span))
         objects = points_to.shape[path].objects
         self._record_mutation(objects, span)
         sharing = {
@@ -626,12 +626,13 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
     """Report fields that alias at the end of a step, if some body mutates the object."""
     fields = {root: points_to for root, points_to in end.items() if root.kind == "field"}
     for root, points_to in fields.items():
-        span = points_to.bound_at
+        span, is_reported = points_to.bound_at, False
         for path, contents in points_to.shape.items():
             if (mutated := _mutation_at_or_below(mutations, root, path)) is None:
                 continue
-            if contents.repeated:
-                yield checks.SharedEntries(root.name, span=span)
+            if contents.repeated and not is_reported:
+                is_reported = True
+                yield checks.SharedEntries(root.name, _attributes(path), span=span)
             for owner in sorted(_read_only_roots(contents.objects)):
                 yield checks.SharedFields(root.name, owner, mutated.line, span=span)
     for first, second in _sharing_pairs(fields):
@@ -648,6 +649,12 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                 span = fields[late].bound_at
                 yield checks.SharedFields(late.name, early.name, mutated.line, span=span)
                 break
+
+
+def _attributes(path: Path) -> str:
+    """Return the words that name the last attribute on a path, without the prefix of a frame."""
+    names = [name.rpartition("__")[2] for name in path if name.isidentifier()]
+    return f", in `{names[-1]}`" if names else ""
 
 
 def _sharing_pairs(fields: Mapping[Root, PointsTo]) -> list[tuple[Root, Root]]:

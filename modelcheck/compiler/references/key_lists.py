@@ -9,7 +9,7 @@ A *view* is the comprehension that rebuilds the list: `[self.pool[key] for key i
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final, cast
 
 from modelcheck.compiler.checks.points_to import DISTINCT_KEY, has_distinct_objects
 from modelcheck.compiler.lowering.core import builders
@@ -78,7 +78,7 @@ def as_key_list(items: Expr, names: NameSupply) -> KeyList | None:
                 return None
             keys = builders.as_list(inner.keys)
             if not isinstance(items, ex.Convert):
-                type_ = replace(items.type, element=element_type(keys.type))
+                type_ = replace(cast("Any", items.type), element=element_type(keys.type))
                 keys = replace(items, operand=keys, type=type_)
             return replace(inner, keys=keys)
         case ex.ListLiteral((*others, element)) if others and all(map(_is_stable, items.elements)):

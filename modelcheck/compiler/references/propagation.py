@@ -18,7 +18,7 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from enum import Enum
-from typing import Final, TypeAlias, TypeVar, cast
+from typing import Final, TypeAlias, TypeGuard, TypeVar, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
@@ -364,6 +364,12 @@ class _Propagator:
 
 
 class _KeyPropagator(_Propagator):
+    """Also follows temporary lists, and references whose entry a write may replace or remove.
+
+    A list's local is still assigned, so its fact can be dropped at any point: the alias analysis
+    then judges the remaining uses.
+    """
+
     def __init__(self, function: st.Function) -> None:
         super().__init__(function)
         self.views: list[tuple[st.Place, Expr]] = []
@@ -450,13 +456,10 @@ class _KeyPropagator(_Propagator):
         return super()._simple(statement, env, out)
 
     def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
-        local, items = write.place, None
-        if (
-            isinstance(local, st.LocalPlace)
-            and _is_plain_list(local)
-            and not access_paths.as_place(write.value)
-        ):
-            items = key_lists.as_key_list(write.value, self.names)
+        local = write.place
+        if not _is_plain_list(local) or access_paths.as_place(write.value):
+            return super()._assign(write, original, env, out)
+        items = key_lists.as_key_list(write.value, self.names)
         if items is None or local.name in variables.local_names([items.element]):
             return super()._assign(write, original, env, out)
         keys = self.names.save(builders.as_list(items.keys), "keys", out)
@@ -487,9 +490,10 @@ class _KeyPropagator(_Propagator):
         return (*out, *rewritten), end
 
 
-def _is_plain_list(local: st.LocalPlace) -> bool:
+def _is_plain_list(local: st.Place) -> TypeGuard[st.LocalPlace]:
     is_list = isinstance(local.type, ListType) and local.type.kind is ListKind.LIST
-    return is_list and "." not in local.name  # a refinement mapping's result has a dot
+    # A refinement mapping's result has a dot.
+    return is_list and isinstance(local, st.LocalPlace) and "." not in local.name
 
 
 def _may_be_same(left: st.Place, right: st.Place) -> bool:

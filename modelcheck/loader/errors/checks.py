@@ -51,10 +51,11 @@ class SharedEntries(Rewritable):
     """Several entries of a container alias one mutable object."""
 
     code = "MC183"
-    message_template = "several entries of `{name}` may refer to the same object"
+    message_template = "several entries of `{name}` may refer to the same object{where}"
     help_template = _ONE_OWNER_HELP
 
     name: str
+    where: str = ""
 
 
 class SharedFields(Rewritable):

@@ -130,6 +130,11 @@ SHARING: Final = [
     ["held = [self.queue[i] for i in (0, k)]\nheld[0].run()\nself.queue = held"],
     ["self.current = self.node.job", "require(self.current is self.node.job)"],
     ["self.queue.append(self.node.job)", "job = self.queue.pop()\njob.run()"],
+    [
+        "self.current = self.node.spare = Job()",
+        "job = self.node.spare\nself.node.spare = None\nif job:\n    self.node.job = job",
+        "self.node.job.run()",
+    ],
     # The object is shared in one step, handed on in another, and mutated in a third.
     [
         "self.marks = self.sets[0]",

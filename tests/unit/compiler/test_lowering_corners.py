@@ -60,12 +60,18 @@ def test_a_mutable_record_in_a_tuple_is_not_compiled() -> None:
     assert reason(source("pair = (self.cells[0], 1);; pair[0].v = 1")) == "MC204"
 
 
-def test_the_python_tier_compares_mutable_records_by_identity() -> None:
+def test_a_heap_of_mutated_objects_is_compiled_unless_it_gets_one_twice() -> None:
+    step = "heapq.heappush(self.rows, {});; self.rows[0].append(2);; self.n = sum(self.rows[0])"
+    assert (first_step(source(step.format("[0]"))).state or ())[0] == 2
+    assert reason(source(step.format("self.rows[0]"))) == "MC183"
+
+
+def test_both_tiers_compare_mutable_records_by_identity() -> None:
     text = source(
         "self.n = sum(1 for each in self.cells if each is not self.cells[0])",
         extra="@invariant;; def has_no_peer(self):;;     return self.n != 1",
     )
-    assert reason(text) == "MC137"
+    assert (first_step(text).state or ())[0] == 1
     assert depths(check(text)) == {"has_no_peer": 1}
 
 

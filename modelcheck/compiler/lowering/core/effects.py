@@ -20,6 +20,7 @@ from modelcheck.ir.types import (
     UnionType,
     is_mutable,
 )
+from modelcheck.passes.effects import may_recurse
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -89,7 +90,9 @@ def may_return_alias(function: st.Function) -> bool:
     """Return whether a helper may return a mutable object of the state or of its arguments."""
     if function.result is None or not is_mutable_inside(function.result):
         return False
-    borrows = _lists_borrowed if function.follows_lists else _is_borrowed
+    # Inlining a recursion would hide from the alias analysis that CPython may go deeper.
+    follows_lists = function.follows_lists and not may_recurse(function)
+    borrows = _lists_borrowed if follows_lists else _is_borrowed
     borrowed = _borrowed_locals(function, borrows)
     results = (node.value for node in walk(*function.body) if isinstance(node, st.Return))
     return any(result is not None and borrows(result, borrowed) for result in results)
