@@ -16,8 +16,9 @@ from itertools import count
 from typing import Final, TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import read_place, steps
-from modelcheck.compiler.lowering.core.builders import bind
+from modelcheck.compiler.lowering.core.builders import as_list, bind
 from modelcheck.compiler.rewrites import association_lists as lists
+from modelcheck.compiler.rewrites.function_map import map_body
 from modelcheck.compiler.rewrites.ordered_dicts import is_fallible_search
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -25,7 +26,15 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
-from modelcheck.ir.traversal import children, expand_statements, is_expr, map_parts, walk
+from modelcheck.ir.traversal import (
+    Node,
+    children,
+    expand_statements,
+    is_expr,
+    map_parts,
+    replace_children,
+    walk,
+)
 from modelcheck.ir.type_relations import erase_bounds, nested_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import MapValue, Record, Value, make_tuple_value
@@ -87,6 +96,8 @@ class DictLister:
             case ex.Constant() | ex.Literal() if self._has_listed(node.type):
                 value = self._constant(node.value, node.type, node)
                 return ex.Literal(value, self.visit(node.type), span=node.span)
+            case ex.Call() if self._is_chosen is not None:  # A list may raise earlier.
+                return _with_ordered_arguments(self._parts(node))
             case ex.ListComprehension(type=ty.IterableType(ordered=False)):
                 items = self._parts(node)
                 return replace(items, type=replace(items.type, ordered=has_defined_order(items)))
@@ -355,6 +366,33 @@ def masked_types(
     yield type_, bool(mask & 1)
     for part, inner in parts:
         yield from masked_types(part, inner, own_mask)
+
+
+def _with_ordered_arguments(call: ex.Call) -> ex.Call:
+    """Pass an ordered view as a list: the helper's parameter was typed before it had an order."""
+    callee = call.function
+    arguments = dict(zip((x.name for x in callee.parameters), call.arguments, strict=True))
+    views = {
+        parameter.name: as_list(argument)
+        for parameter, argument in zip(callee.parameters, call.arguments, strict=True)
+        if isinstance(parameter.type, ty.IterableType) and has_defined_order(argument)
+        if not isinstance(parameter.type.element, ty.TupleType)
+        if parameter.name not in block_effects(callee.body).locals
+    }
+    if not views or any(map(fallible_loops, walk(*callee.body))):  # see `is_fallible_search`
+        return call
+
+    def visit(node: Node) -> Node:
+        node = replace_children(node, visit)
+        match node:
+            case ex.Local(name, ty.IterableType()) if name in views:
+                return replace(node, type=views[name].type)
+            case _:
+                return _with_ordered_arguments(node) if isinstance(node, ex.Call) else node
+
+    parameters = tuple(replace(x, type=views.get(x.name, x).type) for x in callee.parameters)
+    copy = replace(map_body(callee, visit), parameters=parameters)
+    return replace(call, function=copy, arguments=tuple((arguments | views).values()))
 
 
 def _keyed_operation(node: Expr, pairs: Expr, key: Expr, *values: Expr) -> Expr:

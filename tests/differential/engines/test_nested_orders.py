@@ -91,6 +91,13 @@ _CASES = {
         ),
         "native",
     ),
+    "a view that is passed to a helper": (
+        _spec(
+            "self.x = self.top(self.box.d.keys())",
+            "def top(self, keys):;;    return max(keys, key=lambda k: k % 2, default=0)",
+        ),
+        "native",
+    ),
     "a defaultdict": (_spec(f"self.box.d[self.x] *= 1;;{_NEWEST}", kind="defaultdict"), "native"),
     "an OrderedDict": (
         _spec(
