@@ -32,6 +32,7 @@ from modelcheck.compiler.lowering.expressions.records import check_inferred_fiel
 from modelcheck.compiler.lowering.resolution import constants
 from modelcheck.compiler.lowering.resolution.class_members import collect_members
 from modelcheck.compiler.lowering.statement_visitor import lower_block
+from modelcheck.compiler.processes import with_saved_locals
 from modelcheck.compiler.references.inlining import writes_in_expressions
 from modelcheck.compiler.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
@@ -52,7 +53,7 @@ from modelcheck.loader.declarations.rules import (
     refines_argument_span,
 )
 from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset, hidden_search
-from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.loader.errors.expressions import caught_in_process
 from modelcheck.loader.errors.typing import UnknownAttribute, UnsupportedType
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.parameter_overrides import HISTORY_MODULE
@@ -215,7 +216,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     if context.diagnostics or init is None:
         causes = [x for x in context.diagnostics if not _names_frame(x)]
         # A frame has no type if an omitted handler saves its exception there.
-        omitted = [TryStatement(span=x) for x in dict.fromkeys(context.omitted_handlers.values())]
+        omitted = [caught_in_process(x) for x in dict.fromkeys(context.omitted_handlers.values())]
         causes = causes or omitted or context.diagnostics
         error = _PartlyLoweredError(*_at_users_lines(causes, context), *uncalled)
         error.later = partial(_remaining_limits, module, context)
@@ -312,6 +313,9 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved
             violations = check(with_all_claim_bodies(module))
+    if _has_aliases(violations) and context.inference.extensions >= Extensions.OBJECTS:
+        module, violations = _with_keyed_frames(original, context, check) or (module, violations)
+        violations = with_saved_locals(violations, module)
     others = tuple(error for error in violations if not isinstance(error, ORDER_DIAGNOSTICS))
     has_association_lists = context.has_ordered_dicts and not others
     if has_association_lists:
@@ -327,6 +331,24 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
 
         violations = check_shift_invariance(module, context.monotonic_calls)
     return module, violations
+
+
+def _with_keyed_frames(
+    module: Typed, context: LoweringContext, check: Callable[[Typed], tuple[Diagnostic, ...]]
+) -> tuple[Typed, tuple[Diagnostic, ...]] | None:
+    """Return `module` with references in its frames, and its diagnostics, if that is possible."""
+    from modelcheck.compiler.references import dangling, frames  # start-up time
+
+    # An accelerator must have the states of the Python tier, whose frames hold objects.
+    if not context.loaded.presumed_integers or context.loaded.defers_order_checks:
+        return None
+    keyed = frames.KeyedFrames(module)
+    if (result := keyed.rewrite()) is None or writes_in_expressions(with_all_claim_bodies(result)):
+        return None
+    context.classes.update(keyed.classes())
+    context.inference.is_speculative = True
+    violations = check(with_all_claim_bodies(result))
+    return dangling.with_presumptions(frames.without_marks(result), keyed), violations
 
 
 def _has_aliases(violations: Iterable[Diagnostic]) -> bool:

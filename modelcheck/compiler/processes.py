@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from os.path import realpath
 from typing import TYPE_CHECKING, Any
 
+from modelcheck.compiler.checks.alias_analysis import ALIAS_DIAGNOSTICS
+from modelcheck.ir import types as ty
 from modelcheck.ir.module import Typed
 from modelcheck.ir.processes import BUNDLED_COMPONENTS, Process, WaitingPlace
+from modelcheck.ir.type_relations import nested_types, union_members
+from modelcheck.ir.values import frame_label, local_query, written_name
 from modelcheck.lang.processes import FAULTS, ProcessLayout, Site, identifiers_of, processes_of
+from modelcheck.loader.errors.checks import SharedFields, UnorderedLoopEarlyExit
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import all_names
 from modelcheck.source.quoting import with_original_names
@@ -29,6 +35,42 @@ def with_processes(spec: LoadedSpec) -> LoadedSpec:
     return replace(spec, module=module) if processes else spec
 
 
+def frame_types(field: ty.Type) -> list[ty.RecordType]:
+    """Return the frames that a field of this type can hold; none unless it is a process."""
+    members = union_members(field.value if isinstance(field, ty.MapType) else field)
+    return [x for x in members if isinstance(x, ty.RecordType) and frame_label(x.name) is not None]
+
+
+def with_saved_locals(diagnostics: Sequence[Diagnostic], module: Typed) -> tuple[Diagnostic, ...]:
+    """Keep one diagnostic about sharing in the field of each process, and name its local."""
+    fields = {f"self.{field.name}": field.type for field in module.fields}
+    for process in (name for name in fields if frame_types(fields[name])):
+        found = [
+            x
+            for x in diagnostics
+            if isinstance(x, ALIAS_DIAGNOSTICS) and process in vars(x).values()
+        ]
+        if not found:
+            continue
+        note = next((x for x in found if isinstance(x, SharedFields)), found[0])
+        owner = next((x for x in fields if x != process and x in vars(note).values()), process)
+        # The analysis names only the field, so these are all the locals whose types fit.
+        slots = (slot for frame in frame_types(fields[process]) for slot in frame.fields)
+        related = [x for x, type_ in slots if _object_kinds(type_) & _object_kinds(fields[owner])]
+        written = dict.fromkeys(written_name(x) for x in related if local_query(x)[0])
+        local = "` or `".join(written) or process
+        names: dict[str, Any] = {key: local for key, text in vars(note).items() if text == process}
+        if isinstance(note, SharedFields) and owner != process:
+            names = {"name": local, "other": owner, "is_saved": True}
+        diagnostics = [*(x for x in diagnostics if x not in found), replace(note, **names)]
+    return tuple(diagnostics)
+
+
+def _object_kinds(type_: ty.Type) -> set[str]:
+    """Return the names of the mutable classes and kinds of container within a type."""
+    return {getattr(x, "name", type(x).__name__) for x in nested_types(type_) if ty.is_mutable(x)}
+
+
 def with_written_queries(diagnostic: Diagnostic, file: LoadedFile) -> Diagnostic:
     """Return the diagnostic with `self.p.at("a")` wherever it quotes `self._p_at_a()`."""
     texts: dict[str, Any] = {
@@ -43,6 +85,8 @@ def with_written_queries(diagnostic: Diagnostic, file: LoadedFile) -> Diagnostic
 
 def with_written_names(diagnostic: Diagnostic, file: LoadedFile) -> Diagnostic:
     """Return the diagnostic with `x` wherever it quotes a local that the expansion calls `x_2`."""
+    if isinstance(diagnostic, UnorderedLoopEarlyExit):
+        diagnostic = _with_written_exit(diagnostic, file)
     texts: dict[str, Any] = {
         key: x for key, x in vars(diagnostic).items() if isinstance(x, str) and "_" in x
     }
@@ -53,6 +97,16 @@ def with_written_names(diagnostic: Diagnostic, file: LoadedFile) -> Diagnostic:
         key: with_original_names(text, names, source) for key, text in texts.items()
     }
     return diagnostic if changed == texts else replace(diagnostic, **changed)
+
+
+def _with_written_exit(note: UnorderedLoopEarlyExit, file: LoadedFile) -> Diagnostic:
+    """Name the statement behind a generated `break`, and a saved local without its frame."""
+    sources = (x.source for x in file.local_modules() if x.source.path == note.span.path)
+    words = [word for source in sources for word in source.line(note.span.line).split()[:1]]
+    word = words[0] if words in (["raise"], ["return"], ["continue"]) else note.word
+    names = "|".join(layout.name for spec in file.specs for layout in processes_of(spec.cls))
+    frame = rf"^(self\.)?({names})(\[\w+\])?\.(call\d+__)?"
+    return replace(note, word=word, sort=re.sub(frame, "", note.sort) if names else note.sort)
 
 
 def _queries(tree: ast.Module, text: str) -> Iterator[tuple[str, str]]:

@@ -165,6 +165,8 @@ class LoadedFile:
     """Whether to lower any dependence on an iteration order, for `compiler.accelerator` only."""
     omits_handlers: bool = False
     """Whether to presume that no implicit exception is caught, even without speculation."""
+    needs_handlers: bool = False
+    """Whether a search has reached an omitted handler, so that as few as possible are omitted."""
     presumed_integers: frozenset[int] | None = None
     """What an f-string is presumed to format; `None` for a command that does not speculate.
 

@@ -22,6 +22,7 @@ from modelcheck.ir.values import Atom, Value
 from modelcheck.report import errors
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
+from modelcheck.runtime.saved_references import REFERENCE_PREFIX
 from modelcheck.semantics.trace import Binding, ProjectedStep, State, Step, Trace
 from modelcheck.source.decoding import is_json_list, is_json_object
 from modelcheck.source.diagnostic import ConfigError
@@ -341,6 +342,8 @@ def _decode_state(raw: object, module: Module) -> State | None:
     """Decode a state; an absent or empty one is `None`, which matches any state."""
     if raw is None or raw == {}:
         return None
+    if f'"is": "{REFERENCE_PREFIX}' in json.dumps(raw):
+        return None  # A replay presumes nothing, so its frames hold the objects themselves.
     if not is_json_object(raw):
         message = "the state is not an object"
         raise DecodeError(message)

@@ -5,7 +5,8 @@ not `None` where a type excludes it.  Compiled code leaves any other step to CPy
 may then not fit the types; the interpreter gives up at once.  Either way the tables grow, and when
 they cannot, the spec runs on the Python tier.
 
-It also presumes that no handler of a process catches an implicit exception.
+It also presumes that no handler of a process catches an implicit exception, and that an object
+stays in its place while a frame refers to it.
 
 Where a presumption is false, the IR has an evaluation error.  So a proof of `evaluation` justifies
 them all (see `EncodingLimits`), and TLC stops there.
@@ -28,7 +29,7 @@ from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Deadline, Progress, ProgressObserver
-from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.loader.errors.expressions import caught_in_process
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -62,6 +63,7 @@ class Speculation:
         self._is_enabled = is_enabled
         self._integers = FIRST_INTEGERS
         self._presumes_copies = True
+        self._needs_handlers = False
 
     @contextmanager
     def attempt(self, context: SpecContext) -> Generator[SpecContext]:
@@ -73,11 +75,15 @@ class Speculation:
             context = replace(context, on_progress=partial(_unless_announced, context.on_progress))
         token, copies_token = IS_SPECULATING.set(True), PRESUMES_COPIES.set(self._presumes_copies)
         try:
-            yield replace(context, file=replace(context.file, presumed_integers=self._integers))
+            file = replace(context.file, needs_handlers=self._needs_handlers)
+            yield replace(context, file=replace(file, presumed_integers=self._integers))
         except HeldReference:
             self._presumes_copies = False
         except Misspeculation as error:
-            self._integers = _grown(self._integers, error.text)
+            if error.site and not self._needs_handlers:
+                self._needs_handlers = True
+            else:
+                self._integers = _grown(self._integers, error.text)
         finally:
             IS_SPECULATING.reset(token)
             PRESUMES_COPIES.reset(copies_token)
@@ -132,7 +138,7 @@ def refusing_omitted_handlers(spec: PreparedSpec) -> Generator[None]:
     except Misspeculation as error:
         if not (error.site and (span := spec.loaded.omitted_handlers.get(error.site))):
             raise
-        raise SpecError(TryStatement(span=span)) from None
+        raise SpecError(caught_in_process(span)) from None
     finally:
         IS_SPECULATING.reset(token)
 

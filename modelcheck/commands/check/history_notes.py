@@ -114,6 +114,7 @@ def _with_optional_covers(context: SpecContext, spec: PreparedSpec) -> SpecConte
     target = replace(context.target, class_name=context.spec.name)
     file, (cls,) = spec_loading.load_target(target, parameters)
     file = replace(file, presumed_integers=context.file.presumed_integers)
+    file = replace(file, needs_handlers=context.file.needs_handlers)
     return replace(context, target=target, parameters=parameters, file=file, spec=cls)
 
 

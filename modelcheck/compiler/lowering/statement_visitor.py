@@ -38,7 +38,11 @@ from modelcheck.compiler.lowering.statements.mutating_calls import (
     lower_slice_update,
 )
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import assignment, hoist
-from modelcheck.compiler.lowering.statements.try_statements import lower_try, skip_omitted_handler
+from modelcheck.compiler.lowering.statements.try_statements import (
+    lower_try,
+    skip_omitted_handler,
+    with_joined_handlers,
+)
 from modelcheck.compiler.lowering.variable_inference import observe_skipped_blocks, observe_stores
 from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.stmt import Break, CallStmt, Continue, If, Require, Return, Stmt
@@ -68,6 +72,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     statements: list[Stmt] = []
     is_reachable = True
     exits_iteration = False
+    nodes = with_joined_handlers(nodes, scope)
     for node in nodes:
         if not is_reachable:
             if isinstance(node, ast.Raise | ast.Assert) and isinstance(

@@ -28,6 +28,7 @@ from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.passes.parameter_tracking import IS_FIXED, TRACKED_VALUE
 from modelcheck.passes.shift_normalisation import shift_fields
+from modelcheck.runtime.saved_references import REFERENCE_PREFIX, Swizzler
 from modelcheck.runtime.searches import Rejection, Site
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
@@ -48,6 +49,8 @@ class InstanceFactory:
 
     shifts: ShiftNormaliser | None = None
     """Set if states are identified modulo shifts."""
+    _swizzler: Swizzler | None = None
+    """Set if frames hold references in place of objects."""
 
     def __init__(self, program: Program) -> None:
         """Create a subclass whose fields come from a state, and one for `@init`."""
@@ -72,11 +75,15 @@ class InstanceFactory:
         """For each field with bounds beyond its type, the values known to be within them."""
         if program.module.normalised:
             self.shifts = ShiftNormaliser(program, self._fields)
+        if any(name.startswith(REFERENCE_PREFIX) for name in program.classes):
+            self._swizzler = Swizzler(program.module, program.classes)
 
     def instance_over(self, state: InternedState) -> PyObject:
         """Return a new instance whose fields are those of the state."""
         instance: PyObject = object.__new__(self._proxy_class)
         instance.modelcheck_state = state
+        if self._swizzler is not None:
+            self._swizzler.convert(instance, to_objects=True)
         return instance
 
     def blank_instance(self) -> PyObject:
@@ -94,6 +101,8 @@ class InstanceFactory:
         Raises: `OutOfBounds`, naming the field that is outside its type.
         """
         value_ids = list(state)
+        if self._swizzler is not None:  # An object without a place then fails a presumption.
+            self._swizzler.convert(instance, to_objects=False)
         try:
             for field, table, obj in self._shape.touched_fields(instance):
                 value_ids[field] = table.intern(obj)

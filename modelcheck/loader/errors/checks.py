@@ -70,6 +70,16 @@ class SharedFields(Rewritable):
     name: str
     other: str
     line: int
+    is_saved: bool = False
+    """Whether `name` is a local that a process saves."""
+
+    @property
+    def advice(self) -> str:
+        saved = (
+            f"across a `yield`, `{self.name}` may hold only one object, which stays in one place "
+            "of a field: keep each object under a lasting key, and store only keys elsewhere"
+        )
+        return saved if self.is_saved else super().advice
 
 
 class SymmetricElement(NotCompilable):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from modelcheck.source.diagnostic import Diagnostic, LikelyMistake, NotCompilable, Rewritable
+from modelcheck.source.span import Span
 
 
 class LambdaExpression(Rewritable):
@@ -287,10 +288,17 @@ class TryStatement(Rewritable):
     """A `try` statement."""
 
     code = "MC124"
-    message_template = "cannot compile a `try` statement"
+    message_template = "cannot compile {what}"
     help_template = "{instead}"
 
     instead: str = "test for the failing case first, as in `if key in self.table:`"
+    what: str = "a `try` statement"
+
+
+def caught_in_process(span: Span) -> TryStatement:
+    """Return MC124 for a statement whose exception goes to a handler of its process."""
+    hint = "test for the failing case first, or `raise` and catch only a class of your own"
+    return TryStatement(hint, "catching an exception of this statement", span=span)
 
 
 class WithStatement(Rewritable):

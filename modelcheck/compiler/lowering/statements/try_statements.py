@@ -16,6 +16,7 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Iterator, Sequence
+from copy import copy
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
@@ -32,7 +33,7 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import BagType, IntType, ListKind, ListType, MapType, SetType, Type
 from modelcheck.lang import require
-from modelcheck.loader.errors.expressions import TryStatement
+from modelcheck.loader.errors.expressions import TryStatement, caught_in_process
 from modelcheck.loader.syntax.traversal import located, unqualified_name
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.source.diagnostic import Diagnostic
@@ -51,21 +52,61 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
 
     Raises: `LoweringError` (MC124) if the exceptions that it catches cannot be tested for.
     """
+    caught = {handler: _user_exceptions(handler, scope) for handler in node.handlers}
+    is_omitted = is_generated(node) and _may_omit_user_handlers(scope)
+    if all(caught.values()) and not node.finalbody and not is_omitted:
+        if not scope.context.inference.needs_extensions(Extensions.OBJECTS):
+            raise LoweringError(TryStatement(span=scope.span(node)))
+        return scope.context.visitors.user_try(node, caught, scope)
     if is_generated(node):
         return _lower_generated_try(node, scope)
-    caught = {handler: _user_exceptions(handler, scope) for handler in node.handlers}
-    if (
-        all(caught.values())
-        and not node.finalbody
-        and scope.context.inference.needs_extensions(Extensions.OBJECTS)
-    ):
-        return scope.context.visitors.user_try(node, caught, scope)
     statements, falls_through = dispatch.lower_block(_desugar(node, scope), scope)
     lines = range(node.lineno, node.handlers[0].lineno)
     calls = (child for child in walk(*statements) if isinstance(child, Call))
     if any(call.span.line in lines for call in calls):  # a property or a special method
         raise LoweringError(TryStatement(span=scope.span(node)))
     return statements, falls_through
+
+
+def with_joined_handlers(block: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
+    """Move the `if _caught:` after a generated `try` for the user's exceptions into its handlers.
+
+    Otherwise the locals that the body assigns would seem to be unbound after it.
+    """
+    if scope.context.inference.extensions < Extensions.OBJECTS:
+        return block
+    for index, node in enumerate(block):
+        is_generated_try = isinstance(node, ast.Try) and is_generated(node)
+        if is_generated_try and all(_user_exceptions(x, scope) for x in node.handlers):
+            joined = copy(node)
+            joined.handlers = [*map(copy, node.handlers)]
+            rest = _absorb_flag_tests(joined, block[index + 1 :])
+            return [*block[:index], joined, *with_joined_handlers(rest, scope)]
+    return block
+
+
+def _absorb_flag_tests(node: ast.Try, rest: list[ast.stmt]) -> list[ast.stmt]:
+    """Move the leading tests of the flags of `node` into it; return the other statements."""
+    match rest:
+        case [ast.If(ast.Name(flag), body, orelse), *later] if flag.startswith(_FLAG_PREFIX):
+            for handler in node.handlers:
+                if flag in assigned_names(handler.body[-1]):
+                    handler.body = [*handler.body, *body]
+            if not orelse:
+                return _absorb_flag_tests(node, later)
+            remainder = _absorb_flag_tests(node, orelse)
+            node.orelse = [*node.orelse, *remainder]
+            return later
+        case _:
+            return rest
+
+
+def _may_omit_user_handlers(scope: Scope) -> bool:
+    """Return whether to presume that the user's exceptions are not raised, as stored IR does."""
+    file, is_plain = scope.context.loaded, scope.context.inference.extensions < Extensions.OBJECTS
+    return (
+        is_plain and not file.needs_handlers and bool(file.presumed_integers or file.omits_handlers)
+    )
 
 
 def _user_exceptions(handler: ast.ExceptHandler, scope: Scope) -> tuple[type, ...]:
@@ -101,7 +142,7 @@ def _lower_generated_try(node: ast.Try, scope: Scope) -> Block:
     flags = [name for name in names if name.startswith(_FLAG_PREFIX) and not origin_of(node)]
     # Any other handler is the user's.  It may catch `Disabled`, which is not an error in the IR.
     if not flags or not (context.loaded.presumed_integers or context.loaded.omits_handlers):
-        raise LoweringError(TryStatement(span=span))
+        raise LoweringError(caught_in_process(span) if flags else TryStatement(span=span))
     context.omitted_handlers[scope.unit.name, node.lineno, node.col_offset] = span
     scope.false_flags.update(flags)
     return dispatch.lower_block(node.body, scope)
