@@ -12,14 +12,14 @@ from dataclasses import replace
 from modelcheck.compiler.lowering.core import access_paths, builders
 from modelcheck.compiler.lowering.core.effects import is_identity_test
 from modelcheck.compiler.references.key_lists import iterate_over_keys
-from modelcheck.compiler.references.variables import NameSupply
+from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import Node, replace_children, walk
+from modelcheck.ir.traversal import Node, rename, replace_children, walk
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import NONE
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import is_total, may_choose
 from modelcheck.passes.simplify import FALSE, TRUE
 
 
@@ -44,6 +44,22 @@ def same_place_test(place: st.Place, other: st.Place) -> Expr:
     return builders.conjunction(tests or [TRUE], place.span)
 
 
+def _inline_getter(operand: Expr) -> Expr:
+    """Return the place that a call of a one-line helper reads, or else `operand`."""
+    match operand:
+        case ex.Call(st.Function(_, parameters, (st.Return(value),)), arguments, False) if (
+            value and (place := access_paths.as_place(value)) and not bound_names(value)
+        ):
+            values = {x.name: argument for x, argument in zip(parameters, arguments, strict=True)}
+            # Only the root is sure to be evaluated, so no other argument may raise.
+            others = values.keys() - local_names([st.root_place(place)])
+            if not may_choose(operand) and all(is_total(values[name]) for name in others):
+                return rename(value, {}, values)
+        case _:
+            pass
+    return operand
+
+
 def resolve_identity_tests(node: Node, names: NameSupply) -> Node:
     """Return `node` with an answer for each `is` between two places."""
     if not any(map(is_identity_test, walk(node))):
@@ -56,6 +72,7 @@ def resolve_identity_tests(node: Node, names: NameSupply) -> Node:
             generators, body = iterate_over_keys(generators, body, names)
             node = replace(node, body=body, generators=generators)
         case ex.Call(_, (left, right, *_)) if is_identity_test(node):
+            left, right = _inline_getter(left), _inline_getter(right)
             first, second = access_paths.as_place(left), access_paths.as_place(right)
             if first is None or second is None or may_choose(node):
                 return builders.identity_test(left, right, None, node.span)

@@ -101,7 +101,7 @@ COMPILED: Final = {
         "job = self.queue[-1]\ndel self.queue[k]\nself.n = job.run()",
         "job = self.queue[-1]\nself.queue.append(Job())\njob.run()",
         "job = self.queue[-k]\nself.queue = [x for x in self.queue if x is not job]",
-        "require(self.current is self.node.spare and self.jobs[k] is self.jobs[0])",
+        "require(self.current is self.node.spare and self.job(k) is self.jobs[0])",
     ],
     "harmless sharing": [
         "self.node.spare = self.current = Job(k)",
