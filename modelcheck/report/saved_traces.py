@@ -22,7 +22,7 @@ from modelcheck.ir.values import Atom, Value
 from modelcheck.report import errors
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
-from modelcheck.runtime.saved_references import REFERENCE_PREFIX
+from modelcheck.semantics.saved_references import REFERENCE_PREFIX
 from modelcheck.semantics.trace import Binding, ProjectedStep, State, Step, Trace
 from modelcheck.source.decoding import is_json_list, is_json_object
 from modelcheck.source.diagnostic import ConfigError

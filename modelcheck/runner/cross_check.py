@@ -39,6 +39,7 @@ from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.evaluation import execute as execute_body
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import withdraw
+from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
@@ -462,7 +463,11 @@ class _CrossCheck:
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
             return traces.Step(move.action, binding, choices, None, message)
-        if before and self._module.has_bodies and live.module.processes.is_partial(live.root):
+        if (
+            before
+            and self._module.has_bodies
+            and (live.module.processes.is_partial(live.root) or saves_references(self._module))
+        ):
             with suppress(instance.Undecidable):
                 step = interpret_call(self._module, before, binding, call, live.module.classes)
                 if step and step.state and is_live_state(step.state, live):

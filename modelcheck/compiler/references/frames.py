@@ -30,7 +30,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.traversal import expand_statements, map_parts
 from modelcheck.ir.type_relations import is_consistent, union_members
 from modelcheck.passes.simplify import FALSE, TRUE
-from modelcheck.runtime.saved_references import REFERENCE_PREFIX, AccessPath, SavedReference
+from modelcheck.semantics.saved_references import REFERENCE_PREFIX, AccessPath, SavedReference
 
 Slot: TypeAlias = tuple[str, str]
 """The name of a frame's class, and one of its attributes."""
@@ -73,7 +73,11 @@ class KeyedFrames:
         """Return the module with references in its frames, or `None` if it gets none."""
         for _ in range(_MAX_ROUNDS if self._types else 0):
             loading = expand_module(self._with_loads(), self._prepare_store)
-            assumed, self.paths, self._owners = self.paths, {}, set()
+            assumed, self.paths, self._owners = (
+                self.paths,
+                dict[Slot, set[AccessPath]](),
+                set[Slot](),
+            )
             module = expand_module(resolve_references(loading, by_keys=True), self._store)
             if self.paths != assumed:
                 continue
@@ -225,8 +229,9 @@ def without_marks(module: Typed) -> Typed:
     """Return `module` without the mutations that `KeyedFrames` adds for the alias analysis."""
 
     def is_mark(write: st.Stmt) -> bool:
-        is_mutation = isinstance(write, st.Assign) and write.in_place
-        return is_mutation and write.value == access_paths.read_place(write.place)
+        if not isinstance(write, st.Assign):
+            return False
+        return write.in_place and write.value == access_paths.read_place(write.place)
 
     return expand_module(module, lambda statement: [] if is_mark(statement) else [statement])
 
@@ -237,8 +242,9 @@ def expand_module(module: Typed, expand: Callable[[st.Stmt], Iterable[st.Stmt]])
 
 def slot_read(node: object) -> Slot | None:
     """Return the slot that `node` reads, or any other attribute of a record."""
-    is_read = isinstance(node, ex.Attribute) and isinstance(node.operand.type, ty.RecordType)
-    return (node.operand.type.name, node.name) if is_read else None
+    if isinstance(node, ex.Attribute) and isinstance(node.operand.type, ty.RecordType):
+        return node.operand.type.name, node.name
+    return None
 
 
 def narrowed(value: ex.Expr, type_: ty.Type) -> ex.Expr:

@@ -28,10 +28,10 @@ from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.passes.parameter_tracking import IS_FIXED, TRACKED_VALUE
 from modelcheck.passes.shift_normalisation import shift_fields
-from modelcheck.runtime.saved_references import REFERENCE_PREFIX, Swizzler
 from modelcheck.runtime.searches import Rejection, Site
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
+from modelcheck.semantics.saved_references import Swizzler, saves_references
 from modelcheck.semantics.shifts import counters_in, shift_value
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import InternalError
@@ -75,7 +75,7 @@ class InstanceFactory:
         """For each field with bounds beyond its type, the values known to be within them."""
         if program.module.normalised:
             self.shifts = ShiftNormaliser(program, self._fields)
-        if any(name.startswith(REFERENCE_PREFIX) for name in program.classes):
+        if saves_references(program.module):
             self._swizzler = Swizzler(program.module, program.classes)
 
     def instance_over(self, state: InternedState) -> PyObject:

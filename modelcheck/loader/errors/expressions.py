@@ -297,7 +297,10 @@ class TryStatement(Rewritable):
 
 def caught_in_process(span: Span) -> TryStatement:
     """Return MC124 for a statement whose exception goes to a handler of its process."""
-    hint = "test for the failing case first, or `raise` and catch only a class of your own"
+    hint = (
+        "test for the failing case first; or, if a method of yours raises it, "
+        "give that a name which no other class and no collection has"
+    )
     return TryStatement(hint, "catching an exception of this statement", span=span)
 
 

@@ -51,6 +51,7 @@ from modelcheck.semantics.interpreter.transition_system import (
     first_ordinary_step,
     named_fields,
 )
+from modelcheck.semantics.saved_references import saves_references
 from modelcheck.semantics.trace import Binding, State, Step
 
 _GUESSES: Final = 12
@@ -127,7 +128,8 @@ class LiveWalk:
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
             return Step(move.action, binding, _choices(call.chosen), None, message)
-        if self.steps and (call.uncaught or self._live.processes.is_partial(live.root)):
+        is_partial = self._live.processes.is_partial(live.root) or saves_references(self.module)
+        if self.steps and (call.uncaught or is_partial):
             return self._interpret(live, call, binding)
         state, error = [*(self._state or [None] * len(fields))], None
         for index, field in enumerate(fields):  # convert only the fields that may have changed

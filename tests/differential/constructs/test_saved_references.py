@@ -174,6 +174,23 @@ def test_a_method_of_an_object_raises_into_a_process():
     assert_agrees(spec_text(RAISING))
 
 
+def test_a_builtin_exception_is_caught_once_its_method_has_a_name_of_its_own():
+    text = spec_text(RAISING).replace("raise Full", "raise OSError")
+    text = text.replace("except Full", "except OSError")
+    with pytest.raises(SpecError) as raised:
+        lower(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
+    note = raised.value.diagnostics[0]
+    assert "`try`" not in note.message
+    assert "give that a name" in note.help
+    assert_agrees(text.replace("get(", "fetch("))
+
+
+def test_a_claim_about_a_held_object_is_proved(tmp_path):
+    text = spec_text('box = self.table[me]\nyield "use"\nbox.n = 1')
+    (spec := tmp_path / "spec.py").write_text(PRELUDE + text, "utf-8")
+    assert run(["prove", str(spec)]) == 0
+
+
 def test_a_saved_list_of_objects_gets_one_note_whose_rewrite_is_compiled():
     body = 'boxes = [self.table[me]]\nyield "use"\nself.table[0].n += boxes[0].n + 1'
     with pytest.raises(SpecError) as raised:

@@ -11,12 +11,13 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from operator import attrgetter
-from typing import ClassVar, Final, NamedTuple
+from typing import Any, ClassVar, Final, NamedTuple, TypeAlias
 
 from modelcheck.ir.module import Module
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import MapType, RecordType
-from modelcheck.runtime.structure import PyObject
+
+_Object: TypeAlias = Any
 
 REFERENCE_PREFIX: Final = "ref__"
 """That of the name of each subclass of `SavedReference`."""
@@ -36,23 +37,27 @@ class SavedReference:
     path: ClassVar[AccessPath]
 
     @classmethod
-    def targets(cls, spec: PyObject, frame: PyObject) -> Iterator[tuple[SavedReference, PyObject]]:
+    def targets(cls, spec: _Object, frame: _Object) -> Iterator[tuple[SavedReference, _Object]]:
         """Yield each reference of this class that is valid now, with its object."""
         root = attrgetter(cls.path.root)(frame if cls.path.is_local else spec)
         return ((cls(*keys), obj) for keys, obj in _follow(root, cls.path.steps))
 
 
-def _follow(obj: PyObject, steps: tuple[str | None, ...]) -> Iterator[tuple[PyObject, PyObject]]:
+def saves_references(module: Module) -> bool:
+    """Return whether some frame of `module` holds keys where a real generator holds an object."""
+    return any(declared.type.name.startswith(REFERENCE_PREFIX) for declared in module.named)
+
+
+def _follow(obj: _Object, steps: tuple[str | None, ...]) -> Iterator[tuple[_Object, _Object]]:
     if not steps:
         yield (), obj
         return
+    is_dict = issubclass(type(obj), dict)
     with suppress(AttributeError, KeyError, TypeError):  # another member of a union
         if (name := steps[0]) is not None:
-            yield from _follow(
-                obj[name] if isinstance(obj, dict) else getattr(obj, name), steps[1:]
-            )
+            yield from _follow(obj[name] if is_dict else getattr(obj, name), steps[1:])
             return
-        for key, item in obj.items() if isinstance(obj, dict) else enumerate(obj):
+        for key, item in obj.items() if is_dict else enumerate(obj):
             yield from (((key, *keys), found) for keys, found in _follow(item, steps[1:]))
 
 
@@ -75,11 +80,11 @@ class Swizzler:
                 ]:
                     self._slots.setdefault(field.name, {})[classes[frame.name]] = slots
 
-    def convert(self, spec: PyObject, *, to_objects: bool) -> None:
+    def convert(self, spec: _Object, *, to_objects: bool) -> None:
         """Replace the frames of `spec`.  A value without a counterpart stays as it is."""
 
-        def converted(frame: PyObject, field: str) -> PyObject:
-            changes: dict[str, PyObject] = {}
+        def converted(frame: _Object, field: str) -> _Object:
+            changes: dict[str, _Object] = {}
             for name, cls in self._slots[field].get(type(frame), ()):
                 value = getattr(frame, name)
                 for reference, obj in cls.targets(spec, frame) if value is not None else ():
@@ -88,7 +93,8 @@ class Swizzler:
             return replace(frame, **changes) if changes else frame
 
         for field in self._slots:
-            if isinstance(frames := getattr(spec, field), dict):
+            frames: _Object = getattr(spec, field)
+            if issubclass(type(frames), dict):
                 frames.update({key: converted(frame, field) for key, frame in frames.items()})
             else:
                 setattr(spec, field, converted(frames, field))
