@@ -59,6 +59,7 @@ from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
 from modelcheck.runner.speculation import Speculation, check_presumptions
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
@@ -67,6 +68,7 @@ from modelcheck.semantics.results.verdict import (
     relative_to_constraints,
     withdraw,
 )
+from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
@@ -335,6 +337,12 @@ def _search_speculatively(
     while True:
         with speculation.attempt(context) as presumed:
             searched = _search_with_and_without_symmetry(job, workers, settled, presumed)
+            # Keys tell equal objects apart.  The Python tier, which may have written the manifest,
+            # does so only once a held object is mutated.
+            expected, found = job.expected, searched.unreduced.result.statistics.distinct
+            has_more = expected.orbits is None and found > (expected.distinct or found)
+            if has_more and not expected.proved and saves_references(searched.spec.loaded.module):
+                raise Misspeculation
             break
     yield searched
 

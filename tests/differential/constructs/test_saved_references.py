@@ -222,3 +222,13 @@ def test_a_check_has_the_states_of_the_python_tier_and_its_trace_replays(
     assert ("MC184" in output or "MC124" in output) != is_compiled
     assert json.loads(output)["distinct"] == check(text).statistics.distinct
     assert run(["replay", str(spec), str(report)]) == 0
+
+
+def test_a_manifest_passes_in_which_the_python_tier_has_merged_equal_objects(tmp_path, monkeypatch):
+    body = 'require(self.is_changed)\nx = self.table[oneof([0, 1])]\nyield "use"\nself.main.n = x.n'
+    text = spec_text(body, "self.table[0].n = self.table[1].n = 1")
+    (spec := tmp_path / "spec.py").write_text(PRELUDE + text, "utf-8")
+    with monkeypatch.context() as patch:
+        patch.setattr("modelcheck.compiler.pipeline._with_keyed_frames", lambda *_: None)
+        assert run(["gate", "--write", "--yes", str(spec)]) == 0
+    assert run(["gate", str(spec)]) == 0
