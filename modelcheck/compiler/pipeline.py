@@ -266,7 +266,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
     )
     needs_checks = context.may_need_bound_checks or any(target.field_hints for _, target in refined)
     if needs_checks and not loaded.omits_bound_checks:
-        from modelcheck.compiler.rewrites.bound_checks import with_bound_checks  # start-up time
+        from modelcheck.compiler.bound_checks import with_bound_checks  # start-up time
 
         return with_bound_checks(result, context)
     return result

@@ -18,7 +18,7 @@ from modelcheck.ir.types import Type
 _T = TypeVar("_T")
 
 CHECKED_BOUNDS: Final = "the bounds that steps check, such as `MinLen` and `MultipleOf`"
-"""One name for those of `rewrites.bound_checks`, which are also dropped with any other bound."""
+"""One name for those of `compiler.bound_checks`, which are also dropped with any other bound."""
 
 
 def without_bounds(type_: Type, place: str, is_dropped: Callable[[str], bool]) -> Type:

@@ -201,7 +201,7 @@ class LoweringContext:
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
     may_need_bound_checks: bool = False
-    """Whether an annotation may say more than its type: see `rewrites.bound_checks`."""
+    """Whether an annotation may say more than its type: see `compiler.bound_checks`."""
     guarded_parameters: set[tuple[str, str]] = field(default_factory=set[tuple[str, str]])
     """The parameters whose values come from a guard, each after the name of its method."""
     has_monotonic_sorts: bool = False

@@ -572,7 +572,7 @@ class _TypeAnalyser:
             ]
             hints[name] = declared[:1]
             is_inherited = initialiser.has_inlined_calls or cls.__bases__ != (object,)
-            # `rewrites.bound_checks` knows which of several methods and classes gives the bounds.
+            # `compiler.bound_checks` knows which of several methods and classes gives the bounds.
             self.context.may_need_bound_checks |= is_inherited
             if is_inherited and any(map(type_annotations.may_have_bounds, declared)):
                 hints[name] = []
