@@ -102,8 +102,8 @@ def with_written_names(diagnostic: Diagnostic, file: LoadedFile) -> Diagnostic:
 def _with_written_exit(note: UnorderedLoopEarlyExit, file: LoadedFile) -> Diagnostic:
     """Name the statement behind a generated `break`, and a saved local without its frame."""
     sources = (x.source for x in file.local_modules() if x.source.path == note.span.path)
-    words = [word for source in sources for word in source.line(note.span.line).split()[:1]]
-    word = words[0] if words in (["raise"], ["return"], ["continue"]) else note.word
+    line = "".join(source.line(note.span.line) for source in sources)
+    word = next(iter(re.findall(r"(?:^|:)\s*(raise|return|continue|break)\b", line)), note.word)
     names = "|".join(layout.name for spec in file.specs for layout in processes_of(spec.cls))
     frame = rf"^(self\.)?({names})(\[\w+\])?\.(call\d+__)?"
     return replace(note, word=word, sort=re.sub(frame, "", note.sort) if names else note.sort)

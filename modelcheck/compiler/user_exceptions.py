@@ -13,14 +13,17 @@ handler takes its place.  A `raise` in a loop first moves behind it, with a flag
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
+from itertools import takewhile
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.effects import caught_raises
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.statements import control_flow as flow
+from modelcheck.compiler.lowering.statements.messages import bind_exception
 from modelcheck.compiler.references.inlining import Body, inline_body
 from modelcheck.compiler.references.variables import NameSupply, local_names
 from modelcheck.ir import stmt as st
@@ -29,6 +32,8 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import BOOL
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.source.span import Span
+
+_Handlers = dict[Span, Callable[[Body], Body]]
 
 
 def lower_user_try(
@@ -56,20 +61,38 @@ def lower_user_try(
     if falls_through:
         otherwise, falls_through = dispatch.lower_block(node.orelse, scope)
     ends = [(flow.save_flow_state(scope), falls_through)]
-    handlers: dict[Span, Body] = {}
-    for handler, classes in caught.items():
+
+    def handle(handler: ast.ExceptHandler, raising: Body) -> Body:
         flow.restore_flow_state(scope, before)
         flow.invalidate_narrowing(node, scope)
         scope.invalidate_field_narrowing()
-        if handler.name:
-            scope.exceptions[handler.name] = classes[0]
-        block, falls_through = dispatch.lower_block(handler.body, scope)
-        ends.append((flow.save_flow_state(scope), falls_through))
-        for span in raises:
-            if issubclass(context.raised[span], classes):
-                handlers.setdefault(span, block)
+        name, parts = handler.name or "", dict[str, ast.expr]()
+        scope.exceptions[name] = caught[handler][0]
+        for place in filter(None, takewhile(bool, map(_part_place, reversed(raising[:-1])))):
+            scope.declare(place.name, place.type)
+            parts[place.name.split(".")[1]] = ast.copy_location(ast.Name(place.name), handler)
+        stores = bind_exception(name, parts if name else {}, scope)
+        scope.reraise = () if ast.Try in map(type, ast.walk(handler)) else raising[-1:]
+        block, is_live = dispatch.lower_block(handler.body, scope)
+        scope.reraise = ()
+        bind_exception(name, {}, scope)
+        ends.append((flow.save_flow_state(scope), is_live))
+        return (*stores, *block)
+
+    handlers: _Handlers = {}
+    for handler, classes in caught.items():
+        spans = [x for x in raises if x not in handlers and issubclass(context.raised[x], classes)]
+        handlers |= dict.fromkeys(spans, partial(handle, handler))
+        if not (spans or handler.name):
+            handle(handler, (st.Fail(""),))  # It never runs, but its frames need types.
+    body = _with_handlers(body, handlers, otherwise)
     flow.restore_flow_state(scope, flow.merge_flow_states(ends, before))
-    return _with_handlers(body, handlers, otherwise), any(is_live for _, is_live in ends)
+    return body, any(is_live for _, is_live in ends)
+
+
+def _part_place(statement: st.Stmt) -> st.LocalPlace | None:
+    place = getattr(statement, "place", None)
+    return place if isinstance(place, st.LocalPlace) and place.name.startswith("raised.") else None
 
 
 def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
@@ -84,12 +107,12 @@ def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
                 branches = (_expose_raises(branch, names, scope) for branch in (then, otherwise))
                 result.append(st.If(test, *branches, span=statement.span))
             case st.For(iterable=items) if not caught_raises(scope.context, items):
-                exits, tests = dict[Span, Body](), list[st.Stmt]()
+                exits, tests = _Handlers(), list[st.Stmt]()
                 for span, failure in raises.items():
                     flag = names.save(Literal(False, BOOL, span=span), "raised", result)
                     place = st.LocalPlace(flag.name, BOOL, span=span)
                     store = st.Assign(place, Literal(True, BOOL, span=span), span=span)
-                    exits[span] = store, st.Break(span=span)
+                    exits[span] = lambda _, store=store: (store, st.Break(span=store.span))
                     tests.append(st.If(flag, (failure,), (), span=span))
                 inner = _with_handlers(_expose_raises(statement.body, names, scope), exits, ())
                 result += replace(statement, body=inner), *tests
@@ -108,12 +131,12 @@ def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
     return tuple(result)
 
 
-def _with_handlers(body: Body, handlers: Mapping[Span, Body], otherwise: Body) -> Body:
+def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body) -> Body:
     """Replace each `raise` by its handler; the paths without one end with `otherwise`."""
     for index, statement in enumerate(body):
         match statement:
             case st.Fail(span=span) if span in handlers:
-                return (*body[:index], *handlers[span])
+                return (*body[:index], *handlers[span](body[: index + 1]))
             case st.Fail() | st.Return() | st.Break() | st.Continue():
                 return body[: index + 1]
             case st.If(test, then, orelse) if any(

@@ -23,7 +23,7 @@ from modelcheck.compiler.lowering.expressions.member_access import lower_attribu
 from modelcheck.compiler.lowering.expressions.real_numbers import with_real_arithmetic
 from modelcheck.compiler.lowering.expressions.records import RecordDisplay, lower_record_display
 from modelcheck.compiler.lowering.primitives.key_functions import tuples_as_records
-from modelcheck.compiler.lowering.resolution.name_resolution import lower_name
+from modelcheck.compiler.lowering.resolution.name_resolution import lower_exception_part, lower_name
 from modelcheck.compiler.lowering.statements.messages import is_fail_call, lower_failure_as
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -84,6 +84,8 @@ def _lower_node(node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
             if scope.is_self(node):
                 raise LoweringError(expressions.SelfAsValue(node.id, span=span))
             return dispatch.apply_narrowing(lower_name(node, scope, expected), scope)
+        case ast.Attribute(ast.Name(name)) if name in scope.exceptions and name not in scope.locals:
+            return dispatch.apply_narrowing(lower_exception_part(name, node, scope), scope)
         case ast.Attribute():
             value = lower_attribute(node, scope, lower_record_property)
             return dispatch.apply_narrowing(value, scope)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from contextlib import suppress
 from typing import Final
 
 from modelcheck.compiler.lowering.calls.call_expressions import lower_call_allowing_effects
@@ -73,11 +74,9 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     is_reachable = True
     exits_iteration = False
     nodes = with_joined_handlers(nodes, scope)
-    for node in nodes:
+    for index, node in enumerate(nodes):
         if not is_reachable:
-            if isinstance(node, ast.Raise | ast.Assert) and isinstance(
-                nodes[nodes.index(node) - 1], ast.Match
-            ):
+            if isinstance(node, ast.Raise | ast.Assert) and isinstance(nodes[index - 1], ast.Match):
                 break  # a defence against a case that the types exclude
             construct = "the iteration" if exits_iteration else "the body"
             message = f"the previous statement exits {construct}"
@@ -88,6 +87,11 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         try:
             lowered, falls_through = lower_statement(node, scope)
         except LoweringError as error:
+            from modelcheck.compiler.lowering.calls.devirtualisation import lower_dispatch
+
+            with suppress(LoweringError):
+                lowered, falls_through = lower_dispatch(node, nodes[index + 1 :], scope)
+                return (*statements, *lowered), falls_through
             scope.context.report_error(error)
             observe_skipped_blocks(node, scope)
             for name in assigned_names(node):

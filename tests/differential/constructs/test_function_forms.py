@@ -24,6 +24,17 @@ class Old(Stale):
         super().__init__(f"old {k}")
         self.k = k
 
+class Busy(Exception):
+    def __init__(self, *, delay=2):
+        self.delay = delay
+
+@dataclass(frozen=True)
+class Get:
+    n: int
+@dataclass(frozen=True)
+class Put(Get):
+    value: int
+
 def total(*items):
     return sum(items)
 
@@ -77,6 +88,21 @@ class S(Spec):
         self.log.append(m)
     def forget(self, m):
         self.last = None
+    def on_get(self, m):
+        self.last = m.n
+    def on_put(self, m):
+        self.send(m.value)
+    def do_a(self, m):
+        return m["x"]
+    def do_b(self, m):
+        return m["y"] + 1
+    def do_nothing(self):
+        pass
+    def pause(self, k):
+        if k == 1:
+            raise Busy(delay=self.steps + 4)
+        if k:
+            raise Busy
     def shift(self, m):
         return m + self.steps
     def send_all(self, messages):
@@ -156,6 +182,38 @@ except Stale:
     "pop in a comprehension": """\
 self.log += [1, 2, k]
 self.log = [self.log.pop() + k for k in range(k + 1) if k != 1] + [k]""",
+    "table": "table = {0: self.forget, 1: self.peer.add, 0: self.send}; table[k % 2](k)",
+    "table of classes": """\
+m = Put(k, 2) if k else Get(k)
+{Get: self.on_get, Put: self.on_put}[type(m)](m)""",
+    "missing entry": """\
+table = {0: self.send, 1: self.forget}
+handler = table.get(k)
+if handler is None:
+    return
+handler(k)""",
+    "name of a class": """\
+m: Get = Put(k, 2) if k else Get(k)
+getattr(self, f"on_{type(m).__name__.lower()}")(m)""",
+    "name in a dict": """\
+m = {"type": "a", "x": k} if k else {"type": "b", "y": 4}
+self.send(getattr(self, "do_" + m["type"])(m))""",
+    "name in a loop": """\
+if self.last is not None:
+    for name in ["forget", "absent"]:
+        self.log += [5 if self.last is None else 1]
+        getattr(self, name, self.send)(k)""",
+    "attribute": "try:\n    self.pause(k)\nexcept Busy as e:\n    self.send(e.delay)",
+    "text and bare raise": """\
+try:
+    try:
+        raise Old(k)
+    except Old as e:
+        if str(e) == "old 1":
+            raise
+        self.send(e.k)
+except Stale:
+    self.last = 7""",
     "defensive raise": """\
 match self.last:
     case None:
@@ -192,16 +250,22 @@ REWRITES = {
         "if k: self.send(k)\nelse: self.forget(k)",
     ),
     "dispatch": (
-        "table = {0: self.send, 1: self.peer.add}\ntable[k % 2](k)",
+        "table = {0: self.send, 1: self.peer.add}\nself.peer = Peer()\ntable[k % 2](k)",
         "`match",
-        "match k % 2:\n    case 0: self.send(k)\n    case 1: self.peer.add(k)",
+        "match k % 2:\n    case 0: self.send(k)\n    case 1: self.peer.add(k)\nself.peer = Peer()",
+    ),
+    "kept exception": (
+        "try:\n    self.pause(k)\nexcept Busy as e:\n    x = e; self.send(x.delay)",
+        "keep an attribute",
+        "try:\n    self.pause(k)\nexcept Busy as e:\n    x = e.delay; self.send(x)",
     ),
 }
 
 NOT_COMPILED = {
     "yield in a try": "for m in self.peer.guarded():\n    self.last = self.other.valid(k)",
     "short circuit": "self.last = int(any(self.peer.run(k)))",
-    "attribute": "try:\n    self.peer.handle(k)\nexcept Old as e:\n    self.last = e.k",
+    "chosen name": "getattr(self, oneof(['send', 'forget']))(k)",
+    "raised in a loop": "try:\n    self.peer.handle(k)\nexcept Old as e:\n    self.last = e.k",
     "any exception": "try:\n    self.peer.handle(k)\nexcept Exception:\n    pass",
     "raise in all": "try:\n    x = all(self.peer.valid(i) for i in [k])\nexcept Stale:\n    pass",
     "callback and obstacle": "self.last = twice(self.shift, k); self.peer.tell(self.send, id(k))",
@@ -246,6 +310,24 @@ def test_the_rewrite_that_a_note_suggests_is_compiled(form):
 @pytest.mark.parametrize("form", NOT_COMPILED)
 def test_a_near_miss_is_left_to_the_python_tier(form):
     assert len(obstacles(NOT_COMPILED[form])) == 1
+
+
+@pytest.mark.parametrize("statement", ["self.pause(k)", "if k: raise Busy(delay=k)"])
+def test_a_process_reads_the_attributes_of_an_exception(statement):
+    assert_agrees(f"""{spec_text("pass")}
+    @process([0, 1])
+    def worker(self, k: int):
+        try:
+            yield "call"
+            {statement}
+        except Busy as busy:
+            self.send(busy.delay)
+""")
+
+
+def test_a_yield_in_a_try_is_the_place_of_its_note():
+    (note,) = obstacles(NOT_COMPILED["yield in a try"])
+    assert (PRELUDE + TEMPLATE).splitlines()[note.span.line - 1].strip() == "yield 1"
 
 
 def test_a_local_predicate_of_a_temporal_claim_is_its_lambda():

@@ -311,9 +311,10 @@ def _check_is_consumed(
     plain = {child.value for child in nodes if isinstance(child, ast.Expr)}
     # The handlers around a `yield` must not see the exceptions of the consumer.
     protected = (part for child in nodes if isinstance(child, ast.Try) for part in walk(child))
-    if not yields <= plain.difference(protected) or any(returned_values(definition)):
+    if faults := [*yields - plain.difference(protected), *returned_values(definition)]:
+        unit, _ = find_definition(helper.function, scope.context, span, name)
         hint = "it yields in a `try` or an expression, or has a result: make it return a list"
-        raise LoweringError(UnsupportedCall(name, hint, span=span))
+        raise LoweringError(UnsupportedCall(name, hint, span=min(map(unit.span, faults))))
     hint = f"if this generator may run to its end first, write `list({ast.unparse(node)})`"
     raise GeneratorCall(UnsupportedCall(name, hint, span=span), node)
 

@@ -213,6 +213,8 @@ class Extensions(IntEnum):
 class Inference:
     """The facts found so far; they only grow."""
 
+    exception_parts: set[str] = field(default_factory=set[str])
+    """The attributes that handlers read, with `__str__` for the text."""
     pool: tuple[str, ...] = ()
     """The strings that a `str` can hold."""
     pool_reader: Span | None = None

@@ -17,7 +17,7 @@ from modelcheck.compiler.lowering.core.context import Instance, LoweringContext
 from modelcheck.compiler.lowering.core.inference import LocalFacts
 from modelcheck.compiler.lowering.core.narrowing import TypeMap, referenced_variables
 from modelcheck.ir.expr import Expr, Local
-from modelcheck.ir.stmt import Place
+from modelcheck.ir.stmt import Place, Stmt
 from modelcheck.ir.types import Type
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import child_nodes, walk
@@ -96,7 +96,9 @@ class Scope:
     false_flags: set[str] = field(default_factory=set[str])
     """The locals that only an omitted handler would set."""
     exceptions: dict[str, type] = field(default_factory=dict[str, type])
-    """The locals that hold a caught exception, which is not built and can only be displayed."""
+    """The locals that hold a caught exception, which is not built: `e.status` is a local."""
+    reraise: tuple[Stmt, ...] = ()
+    """What a bare `raise` does in the current handler."""
     facts: LocalFacts = field(default_factory=LocalFacts)
     origins: dict[str, tuple[ast.expr, Scope]] = field(
         default_factory=dict[str, tuple[ast.expr, "Scope"]]

@@ -32,6 +32,7 @@ from modelcheck.compiler.lowering.expressions.tabulation import (
     tabulate,
     tabulate_string,
 )
+from modelcheck.compiler.lowering.resolution.name_resolution import lower_exception_part
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -311,6 +312,9 @@ def lower_conversion(callee: object, node: ast.Call, scope: Scope) -> Expr | Non
     is_enum = isinstance(callee, type) and issubclass(callee, Enum)
     if node.keywords or (result is None and not (is_enum and len(node.args) == 1)):
         return None
+    name = getattr(node.args[0], "id", None) if callee is str and len(node.args) == 1 else None
+    if name in scope.exceptions and name not in scope.locals:
+        return lower_exception_part(name, node, scope)
     result = result or analyse_annotation(callee, scope.context, span)
     arguments = [dispatch.lower_expr(arg, scope) for arg in node.args]
     if callee is str and len(arguments) == 1 and _is_plain_string(arguments[0]):

@@ -7,6 +7,7 @@ import builtins
 from contextlib import suppress
 from dataclasses import replace
 from enum import Enum
+from functools import partial
 from types import FunctionType, ModuleType
 from typing import Final, TypeGuard, is_typeddict
 
@@ -33,10 +34,11 @@ from modelcheck.loader.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.loader.syntax.language_imports import import_hint
 from modelcheck.loader.syntax.traversal import unqualified_name, walk
 from modelcheck.source.quoting import did_you_mean
-from modelcheck.source.span import Span, is_in_source_order
+from modelcheck.source.span import Span
 
 MISSING: Final = object()
 """Sentinel for an unresolved name."""
+_not_a_value = partial(expressions.NotAValue, keeps_meaning=True)
 
 
 def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Expr:
@@ -74,11 +76,22 @@ def lower_name(node: ast.Name, scope: Scope, expected: Type | None = None) -> Ex
 def reject_exception_object(node: ast.expr, scope: Scope) -> None:
     """Raise `LoweringError` if `node` is a local that may hold an exception."""
     if isinstance(node, ast.Name) and (cls := scope.exceptions.get(node.id)):
-        hint = "compiled code can only print or log an exception, before the next `yield`"
-        if is_in_source_order(scope.statements):
-            hint = f'compiled code can only print or log `{node.id}`: store "{cls.__name__}", '
-            hint += "or return the data instead of raising it"
-        raise LoweringError(UnsupportedType(cls.__name__, hint, span=scope.span(node)))
+        hint = "keep an attribute or `str()` of it instead, before any `yield`"
+        raise LoweringError(_not_a_value(cls.__name__, "an exception", hint, span=scope.span(node)))
+
+
+def lower_exception_part(name: str, node: ast.expr, scope: Scope) -> Expr:
+    """Lower `name.attribute` or `str(name)`, which each `raise` supplies from the next round on."""
+    part, inference = getattr(node, "attr", "__str__"), scope.context.inference
+    if (local := f"{name}.{part}") in scope.assigned:
+        return lower_name(ast.copy_location(ast.Name(local), node), scope)
+    hint = "have `__init__` store it from an argument, and raise outside loops; or return it"
+    text = f"{scope.exceptions[name].__name__}.{part}"
+    error = _not_a_value(text, "unknown to this handler", hint, span=scope.span(node))
+    if part not in inference.exception_parts and inference.needs_extensions(Extensions.OBJECTS):
+        inference.exception_parts.add(part)
+        inference.unsettled = error
+    raise LoweringError(error)
 
 
 def _observe_unbound(name: str, scope: Scope, span: Span) -> None:
@@ -242,8 +255,9 @@ def lookup_qualified(node: ast.expr, scope: Scope) -> object:
     Raises: `LoweringError` for an unassigned local or a mapping's abstract state; without a
     diagnostic for a poisoned name.
     """
-    reject_exception_object(node, scope)
     match node:
+        case ast.Name(name) if name in scope.exceptions:
+            return MISSING
         case ast.Name() if hasattr(node, BOUND_CLASS):
             return getattr(node, BOUND_CLASS)
         case ast.Call(ast.Name("type") as callee, [value], []) if (

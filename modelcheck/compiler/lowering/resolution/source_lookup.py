@@ -82,6 +82,12 @@ def bind_class(node: ast.Name, cls: type) -> None:
     setattr(node, BOUND_CLASS, cls)
 
 
+def bound_name(obj: object) -> ast.Name:
+    """Return a name for a class or a builtin, which no variable can hide."""
+    setattr(node := ast.Name(getattr(obj, "__name__", ""), ast.Load()), BOUND_CLASS, obj)
+    return node
+
+
 def copy_function(
     method: FunctionType,
     definition: ast.FunctionDef,

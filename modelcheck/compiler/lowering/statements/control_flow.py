@@ -174,6 +174,8 @@ def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
             case ast.Call(func=ast.Attribute(value=receiver)):
                 fields |= _mentioned_fields(receiver, scope)
                 calls_helper = calls_helper or scope.is_helper_receiver(receiver)
+            case ast.Call(ast.Name("getattr")):
+                calls_helper = True
             case ast.Attribute() if scope.context.inference.extensions >= Extensions.OBJECTS:
                 calls_helper = calls_helper or scope.is_bound_helper(child)  # as a callback
             case _:

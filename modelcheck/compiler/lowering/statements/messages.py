@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Iterable, Iterator
+from copy import deepcopy
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
@@ -17,17 +18,18 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions.lvalues import store_temporary
 from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
 from modelcheck.compiler.lowering.resolution.record_classes import own_display_method
-from modelcheck.compiler.lowering.resolution.source_lookup import find_definition
+from modelcheck.compiler.lowering.resolution.source_lookup import bound_name, find_definition
 from modelcheck.ir.expr import Constant, Expr, Literal, Local
 from modelcheck.ir.stmt import Fail, Stmt
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import IterableType, Type
 from modelcheck.lang import Cancelled, Disabled, fail
-from modelcheck.lang.lazy_annotations import written_members
+from modelcheck.lang.lazy_annotations import signature_of, written_members
 from modelcheck.loader.errors.expressions import FailWithoutMessage, RaiseStatement
 from modelcheck.loader.errors.typing import UnsupportedType
+from modelcheck.loader.syntax.traversal import defaults, located, walk
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.source.span import Span, is_generated
+from modelcheck.source.span import is_generated
 
 _LOG_LEVELS: Final = frozenset({"debug", "info", "warning", "error", "critical"})
 
@@ -70,6 +72,8 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     Raises: `LoweringError` (MC130) for an exception that has another meaning in a step.
     """
     span = scope.span(node)
+    if node.exc is None and scope.reraise:
+        return scope.reraise
     call = node.exc if isinstance(node.exc, ast.Call) else None
     cls = None if node.exc is None else lookup_qualified(call.func if call else node.exc, scope)
     if (
@@ -83,39 +87,55 @@ def lower_raise(node: ast.Raise, scope: Scope) -> tuple[Stmt, ...]:
     is_caught = issubclass(cls, scope.context.caught)
     if scope.context.raised.setdefault(span, cls) is not cls and scope.context.caught:
         raise LoweringError(RaiseStatement(span=span))
-    if is_caught and not _only_stores_arguments(
-        cls, call or ast.Call(node.exc, [], []), scope, span
-    ):
-        hint = "to catch it, remove its methods, and pass its arguments by position"
+    parts = _exception_parts(cls, call or ast.Call(node.exc, [], []), scope) if is_caught else {}
+    if parts is None:
+        hint = "to catch it, give it no methods but an `__init__` that stores its arguments"
         raise LoweringError(UnsupportedType(cls.__name__, hint, span=span))
-    failure = Fail(ast.unparse(node.exc), span=span)
-    return (*_evaluate(arguments, scope, is_failure=not is_caught), failure)
+    statements = _evaluate(arguments, scope, is_failure=not is_caught)
+    values = {name: dispatch.lower_expr(part, scope) for name, part in parts.items()}
+    # The handler finds these by their names, directly before the failure.
+    stores = (store_temporary(f"raised.{name}.", x, scope)[0] for name, x in values.items())
+    return (*statements, *stores, Fail(ast.unparse(node.exc), span=span))
 
 
-def _only_stores_arguments(cls: type, call: ast.Call, scope: Scope, span: Span) -> bool:
-    """Return whether constructing an exception can neither fail nor have an effect."""
+def _exception_parts(cls: type, call: ast.Call, scope: Scope) -> dict[str, ast.expr] | None:
+    """Return the attributes that handlers read; `None` if building it may fail or have effects."""
     methods = [name for name, member in written_members(cls).items() if callable(member)]
-    if call.keywords or methods != ["__init__"] or not all(map(_is_plain_exception, cls.__bases__)):
-        return _is_plain_exception(cls) and not call.keywords
-    _, definition = find_definition(vars(cls)["__init__"], scope.context, span, cls.__name__)
-    names = [parameter.arg for parameter in definition.args.args]
-    for statement in definition.body:
-        match statement:
-            case ast.Assign([ast.Attribute(ast.Name("self"), field)], value) if not hasattr(
-                cls, field
-            ):
-                values = [value]
-            case ast.Expr(ast.Call(callee, values, [])) if (
-                ast.unparse(callee) == "super().__init__"
-            ):
-                pass
-            case _:
-                return False
-        parts = (part for value in values for part in _displayed_values(value, scope))
-        if any(ast.unparse(part) not in names for part in parts):
-            return False
-    omitted = len(names) - 1 - len(call.args)
-    return 0 <= omitted <= len(definition.args.defaults) and not definition.args.kwonlyargs
+    parts, shown, span = dict[str, ast.expr](), call.args, scope.span(call.func)
+    if methods == ["__init__"] and all(map(_is_plain_exception, cls.__bases__)):
+        _, definition = find_definition(cls.__init__, scope.context, span, cls.__name__)
+        try:
+            keywords = {keyword.arg or "": keyword.value for keyword in call.keywords}
+            bound = signature_of(cls.__init__).bind(..., *call.args, **keywords)
+        except TypeError:
+            return None
+        given = {k.arg: x for k, x in defaults(definition.args) if isinstance(x, ast.Constant)}
+        given |= {name: x for name, x in bound.arguments.items() if isinstance(x, ast.expr)}
+        names = (node for node in walk(definition) if isinstance(node, ast.Name))
+        uses = {id(name): given[name.id] for name in names if name.id in given}
+        for statement in definition.body:
+            match statement:
+                case ast.Assign([ast.Attribute(ast.Name("self"), x)], value) if not hasattr(cls, x):
+                    values, parts[x] = [value], deepcopy(value, {**uses})
+                case ast.Expr(ast.Call(x, values, [])) if ast.unparse(x) == "super().__init__":
+                    shown = deepcopy(values, {**uses})
+                case _:
+                    return None
+            if any(id(x) not in uses for value in values for x in _displayed_values(value, scope)):
+                return None
+    elif call.keywords or not _is_plain_exception(cls):
+        return None
+    if len(shown) == 1 and cls.__str__ is BaseException.__str__:
+        parts["__str__"] = located(ast.Call(bound_name(str), shown, []), call)
+    read = {k: x for k, x in parts.items() if k in scope.context.inference.exception_parts}
+    return {k: x for k, x in read.items() if not may_choose(dispatch.lower_expr(x, scope))}
+
+
+def bind_exception(name: str, parts: dict[str, ast.expr], scope: Scope) -> tuple[Stmt, ...]:
+    """Assign the locals that stand for the attributes of the exception `name`, and no others."""
+    scope.assigned -= {f"{name}.{part}" for part in scope.context.inference.exception_parts}
+    stores = (ast.Assign([ast.Name(f"{name}.{k}", ast.Store())], x) for k, x in parts.items())
+    return dispatch.lower_block([located(store, store.value) for store in stores], scope)[0]
 
 
 def lower_exception_binding(node: ast.stmt, scope: Scope) -> tuple[Stmt, ...] | None:
@@ -128,13 +148,15 @@ def lower_exception_binding(node: ast.stmt, scope: Scope) -> tuple[Stmt, ...] | 
     match value:
         case ast.Name(source) if source in scope.exceptions and source not in scope.locals:
             scope.exceptions[name] = scope.exceptions[source]
-            return ()
-        case ast.Call(callee, arguments, []):
+            names = {x: f"{source}.{x}" for x in sorted(scope.context.inference.exception_parts)}
+            parts = {k: located(ast.Name(x), node) for k, x in names.items() if x in scope.assigned}
+            return bind_exception(name, {**parts}, scope)
+        case ast.Call(callee, arguments, keywords):
             cls = lookup_qualified(callee, scope)
-            if isinstance(cls, type) and _is_plain_exception(cls):
-                statements = _evaluate(arguments, scope)
+            if isinstance(cls, type) and (parts := _exception_parts(cls, value, scope)) is not None:
+                statements = _evaluate([*arguments, *(x.value for x in keywords)], scope)
                 scope.exceptions[name] = cls
-                return statements
+                return (*statements, *bind_exception(name, parts, scope))
         case _:
             pass
     return None
