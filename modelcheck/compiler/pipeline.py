@@ -12,6 +12,7 @@ from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS, run_checks
 from modelcheck.compiler.history_erasure import erase_histories
 from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.compiler.lowering.core.coercions import is_variadic_tuple
 from modelcheck.compiler.lowering.core.context import (
     Instance,
     LoweringContext,
@@ -42,9 +43,10 @@ from modelcheck.ir.expr import Expr, FieldRead, Items, Keys, Local, MapValues
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
 from modelcheck.ir.stmt import Assign, For, Function, LocalPlace
 from modelcheck.ir.string_pool import resolve_strings, string_pool
-from modelcheck.ir.traversal import Node, walk
-from modelcheck.ir.types import ListType, Type
-from modelcheck.ir.values import frame_label
+from modelcheck.ir.traversal import Node, is_expr, walk
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.types import ListType, Type, is_mutable
+from modelcheck.ir.values import frame_label, is_tuple
 from modelcheck.lang.marks import NO_INIT, Role
 from modelcheck.loader.declarations.classes import Method, with_role
 from modelcheck.loader.declarations.rules import (
@@ -287,8 +289,22 @@ def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnosti
     ]
 
 
+def _stores_list_in_tuple(module: Module) -> bool:
+    """Return whether a tuple with a list is in a field or another value, or passes as immutable."""
+    graph = CallGraph()
+    types = {
+        x.type for body in graph.all_functions(module) for x in graph.nodes(body) if is_expr(x)
+    }
+    parts = {part for x in types for part in nested_types(x)[1 if is_mutable(x) else 0 :]}
+    parts |= {part for field in module.fields for part in nested_types(field.type)}
+    tuples = (x for x in parts if is_variadic_tuple(x) or is_tuple(getattr(x, "name", "")))
+    return any(is_mutable(item) for x in tuples for item in nested_types(x))
+
+
 def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Run the static checks; return the module with value semantics, and their diagnostics."""
+    if context.list_in_tuple and _stores_list_in_tuple(with_all_claim_bodies(module)):
+        return module, (context.list_in_tuple,)
     if context.has_defaultdicts:
         from modelcheck.compiler.rewrites.default_reads import insert_defaults
 

@@ -142,7 +142,8 @@ def erase_bounds(type_: Type) -> Type:
             members = tuple(dict.fromkeys(map(erase_bounds, options)))
             return members[0] if len(members) == 1 else UnionType(members)
         case RecordType(name, fields) if is_tuple(name):  # named records keep their bounds
-            return tuple_type(tuple(erase_bounds(part) for _, part in fields))
+            erased = tuple_type(tuple(erase_bounds(part) for _, part in fields))
+            return replace(erased, mutable=True) if type_.mutable else erased
         case _:
             return type_
 
@@ -435,7 +436,8 @@ def _merge_tuples(members: Iterable[Type]) -> tuple[Type, ...]:
     for member in members:
         if isinstance(member, RecordType) and is_tuple(member.name):
             known, items = item_types(merged.get(member.name, member)), item_types(member)
-            merged[member.name] = tuple_type(tuple(map(assignable_join, known or (), items or ())))
+            joined = tuple_type(tuple(map(assignable_join, known or (), items or ())))
+            merged[member.name] = replace(joined, mutable=True) if member.mutable else joined
         else:
             merged[member] = member
     return tuple(merged.values())

@@ -304,7 +304,7 @@ def _lower_discarded_call(value: ast.Call, scope: Scope) -> Expr:
         verb = "changed in place"
         if (violation := lvalues.encapsulation_error(callee.value, scope, verb)) is not None:
             raise LoweringError(violation) from None
-        hint = "mutate a field, an entry of a field, or a local"
+        hint = f"keep `{ast.unparse(callee.value)}` in a field or a local, and mutate that"
         diagnostic = expressions.InvalidAssignmentTarget(verb, hint, span=scope.span(callee.value))
         raise LoweringError(diagnostic) from None
 

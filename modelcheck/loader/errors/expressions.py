@@ -94,14 +94,16 @@ class SelfAsValue(Rewritable):
     text: str
 
 
-class UnsupportedConstant(NotCompilable):
+class UnsupportedConstant(Rewritable):
     """A module constant has an unsupported type."""
 
     code = "MC158"
     message_template = "cannot compile the constant `{name}` of type `{type}`"
+    help_template = "{instead}"
 
     name: str
     type: str
+    instead: str = ""
 
 
 class SliceStep(NotCompilable):

@@ -34,6 +34,13 @@ class NestedMutableType(NotCompilable):
     where: str
     instead: str
 
+    @property
+    def advice(self) -> str:
+        """The help; freezing an item of a tuple could change the meaning."""
+        if self.where == "an item of a tuple":
+            return "replace the tuple by a `@dataclass`, or by a list if its length varies"
+        return super().advice
+
 
 class OverlappingRecords(NotCompilable):
     """Two records of one union can be equal in CPython, which compares them as tuples."""

@@ -7,19 +7,24 @@ def put(self, *keys, **options):          put(a, ttl=2)      def put(self, keys_
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from copy import copy, deepcopy
 
 from modelcheck.loader.syntax.traversal import all_names, bound_names, is_name, located, walk
 
 
 def specialise(
-    definition: ast.FunctionDef, call: ast.Call, *, is_method: bool
+    definition: ast.FunctionDef,
+    call: ast.Call,
+    *,
+    is_method: bool,
+    may_splice: Callable[[], bool] = lambda: False,
 ) -> tuple[ast.FunctionDef, ast.Call]:
     """Return both with a plain parameter for each argument that `*args` or `**kwargs` takes.
 
     The names of the new parameters identify the result.  Both are returned as they are if the
     function is not variadic, or assigns such a parameter.  Requires: `call` has no `*` or `**`.
+    `may_splice` says whether to list the keywords in a display such as `{"type": t, **kwargs}`.
     """
     vararg, kwarg = definition.args.vararg, definition.args.kwarg
     variadic = {parameter.arg for parameter in (vararg, kwarg) if parameter}
@@ -53,6 +58,11 @@ def specialise(
             values[str(keyword.arg)] = declare(kwarg, keyword.arg, signature.kwonlyargs)
             signature.kw_defaults.append(None)
             keyword.arg = signature.kwonlyargs[-1].arg
+        for display in (x for x in walk(definition) if isinstance(x, ast.Dict) and x.keys):
+            is_spread = display.keys[-1] is None and is_name(display.values[-1], kwarg.arg)
+            if is_spread and all_names(definition).count(kwarg.arg) == 1 and may_splice():
+                rest = located(_display(values), display)
+                display.keys[-1:], display.values[-1:] = rest.keys, rest.values
         if is_only_read(definition, kwarg.arg, values):
             fold_keywords(definition, kwarg.arg, values)
         else:

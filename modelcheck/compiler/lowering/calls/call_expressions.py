@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from dataclasses import is_dataclass, replace
 from functools import partial
 from inspect import getargs, isabstract, isfunction
@@ -38,6 +39,7 @@ from modelcheck.compiler.lowering.primitives.intrinsics import INTRINSICS
 from modelcheck.compiler.lowering.primitives.iterator_builtins import lower_fromkeys
 from modelcheck.compiler.lowering.primitives.itertools_functions import flatten
 from modelcheck.compiler.lowering.resolution import name_resolution, source_lookup, type_analysis
+from modelcheck.compiler.lowering.resolution.annotation_suggestions import suggest_integer
 from modelcheck.compiler.lowering.resolution.initialisers import Initialiser, find_initialiser
 from modelcheck.compiler.lowering.resolution.record_classes import is_plain_class
 from modelcheck.ir import expr as ex
@@ -243,6 +245,9 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
 
 def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: Type | None) -> Expr:
     name = ast.unparse(node.func)
+    if type_analysis.is_new_scalar(callee, scope.context):
+        (value,), _ = match_arguments(node, scope, f"{name}(x)", min_args=1)
+        return dispatch.lower_expr(value, scope, expected)
     if is_monotonic(callee):
         type_analysis.analyse_annotation(callee, scope.context, scope.span(node.func))
         scope.context.monotonic_calls.setdefault(callee.__name__, scope.span(node))
@@ -276,6 +281,9 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
         raise LoweringError(
             expressions.UnsupportedBuiltin(name, hint, span=scope.span(node), keeps_meaning=True)
         )
+    if callee is float and re.search(r"'[-+]?inf", text := ast.unparse(node), re.IGNORECASE):
+        hint = suggest_integer(text)
+        raise LoweringError(expressions.UnsupportedCall(name, hint, span=scope.span(node)))
     for builtin, hint in UNSUPPORTED_BUILTINS:
         if callee is builtin:
             raise LoweringError(expressions.UnsupportedBuiltin(name, hint, span=scope.span(node)))

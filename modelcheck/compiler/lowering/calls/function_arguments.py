@@ -20,7 +20,10 @@ from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import GeneratorCall
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals
-from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.compiler.lowering.resolution.name_resolution import (
+    is_sort_or_enum,
+    lookup_qualified,
+)
 from modelcheck.ir.collection_methods import MUTATING_METHODS
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import RecordType
@@ -81,7 +84,10 @@ class Specialiser(ast.NodeTransformer):
     def _convert(self, parameter: str, argument: ast.expr, is_same_module: bool) -> ast.expr:
         """Record the function that `argument` is, if any; return what to pass in its place."""
         scope = self.scope
-        is_global = type(lookup_qualified(argument, scope)) in {FunctionType, BuiltinFunctionType}
+        obj = lookup_qualified(argument, scope)
+        is_global = type(obj) in {FunctionType, BuiltinFunctionType} or (
+            isinstance(argument, ast.Name) and isinstance(obj, type) and not is_sort_or_enum(obj)
+        )
         if scope.is_bound_helper(argument):
             pass
         elif (

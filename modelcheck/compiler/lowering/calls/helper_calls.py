@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from inspect import Parameter, getattr_static, isgeneratorfunction
 from types import FunctionType
 from typing import Any, NamedTuple, Never, NoReturn, TypeVar
@@ -328,7 +329,10 @@ def bind_call(
     """
     span = scope.span(node)
     unit, definition = find_definition(helper.function, scope.context, span, ast.unparse(node.func))
-    definition, node = variadics.specialise(definition, node, is_method=helper.owner is not None)
+    may_splice = partial(scope.context.inference.needs_extensions, Extensions.OBJECTS)
+    definition, node = variadics.specialise(
+        definition, node, is_method=helper.owner is not None, may_splice=may_splice
+    )
     _check_parameter_kinds(definition.args, node, scope, is_method=helper.owner is not None)
     definition = helper.definition or with_plain_parameters(definition)
     names = _parameter_names(definition, unit, is_method=helper.owner is not None)

@@ -10,7 +10,7 @@ from typing import Final, cast
 
 from modelcheck.compiler.lowering.calls.closures import lower_reduce
 from modelcheck.compiler.lowering.calls.functions import lower_function
-from modelcheck.compiler.lowering.core import arguments, builders, dispatch
+from modelcheck.compiler.lowering.core import arguments, builders, dispatch, unions
 from modelcheck.compiler.lowering.core.coercions import as_variadic
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY, library_name
@@ -93,7 +93,9 @@ def lower_copy(node: ast.Call, scope: Scope, *, is_deep: bool) -> Expr:
     original = ex.Local("original", type_, span=span)
     copied = None if has_hooks else _copy(original, 0, is_deep=is_deep)
     if copied is None:
-        raise arguments.signature_error(node, scope, usage)
+        limit = "no `__copy__` or similar hook" if has_hooks else "objects only in plain dicts"
+        remark = f"{usage}, and {limit}; else copy `{ast.unparse(operand)}` part by part"
+        raise arguments.signature_error(node, scope, remark)
     name, body = DEEP_COPY if is_deep else "copy.copy", [Return(copied, span=span)]
     call = builders.call_generated(name, {original: value}, body, type_, span)
     return replace(call, span=scope.span(node))
@@ -119,6 +121,10 @@ def _copy(value: Expr, depth: int, *, is_deep: bool) -> Expr | None:
             if copied is None or not is_plain:
                 return None
             return ex.MapComprehension(key, copied, (generator,), type_, span=span)
+        case ty.UnionType(members):
+            cases = [_copy(ex.Narrow(value, x, span=span), depth, is_deep=is_deep) for x in members]
+            tests = [ex.IsInstance(value, (member,), span=span) for member in members[:-1]]
+            return None if None in cases else unions.first_case(tests, [*filter(None, cases)])
         case ty.SetType() | ty.ListType() | ty.MapType() | ty.BagType() as type_:
             return ex.Convert(value, type_, span=span)
         case ty.RecordType(fields=fields, by_class=True) as type_:

@@ -150,6 +150,11 @@ def unknown_method_error(type_: Type, function: ast.Attribute, scope: Scope) -> 
     if isinstance(type_, ty.UnionType):
         found, span = type_errors.format_type(type_), scope.span(function.value)
         return LoweringError(NotNarrowed(found, f"a method `{name}`", span=span))
+    cls = scope.context.classes.get(type_errors.collection_name(type_))
+    if name.startswith("__") and any(x.endswith(name) and x != name for x in dir(cls)):
+        hint = f"Python mangles this name: rename it to `{name[1:]}`, with one underscore"
+        span = scope.attribute_span(function)
+        return LoweringError(expressions.UnsupportedCall(name, hint, span=span))
     # The dotted names stand for library functions, which a spec cannot call as methods.
     methods = [*filter(str.isidentifier, (*_pure_methods(type_), *mutating_method_names(type_)))]
     hint = (

@@ -218,8 +218,8 @@ def reject_iterator(value: Expr) -> None:
             reject_iterator(otherwise)
         case ex.ListComprehension() | ex.Reversed() if isinstance(value.type, ty.IterableType):
             expected = format_type(ty.ListType(element_type(value.type)))
-            hint = "a list could be read again, but an iterator is used up"
-            description = "a single-use iterator"
-            raise LoweringError(TypeMismatch(expected, description, hint, span=value.span))
+            hint = "if it is read once, before its inputs change, wrap it in `list(...)`"
+            found, span = "a single-use iterator", value.span
+            raise LoweringError(TypeMismatch(expected, found, hint, span=span, keeps_meaning=True))
         case _:
             pass

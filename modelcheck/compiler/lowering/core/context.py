@@ -200,6 +200,7 @@ class LoweringContext:
     records_in_progress: tuple[type, ...] = ()
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
+    list_in_tuple: Diagnostic | None = None
     may_need_bound_checks: bool = False
     """Whether an annotation may say more than its type: see `compiler.bound_checks`."""
     guarded_parameters: set[tuple[str, str]] = field(default_factory=set[tuple[str, str]])

@@ -25,6 +25,7 @@ from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import collection_name, format_type
 from modelcheck.compiler.lowering.core.unions import join_types
+from modelcheck.compiler.lowering.resolution.type_analysis import tuple_with_list
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Constant, Expr, ListLiteral, MakeRecord, MapLiteral, SetLiteral
 from modelcheck.ir.type_relations import is_assignable, item_types, union_members
@@ -85,10 +86,12 @@ def _lower_tuple(nodes: list[ast.expr], scope: Scope, expected: Type | None, spa
     )
     pairs = zip(nodes, hints, strict=True)
     items = tuple(dispatch.lower_expr(node, scope, hint) for node, hint in pairs)
+    types = tuple(infer_element_type((x,), hint) for x, hint in zip(items, hints, strict=True))
+    if with_list := tuple_with_list(types, scope.context, span):
+        return MakeRecord(items, with_list, span=span)
     for item in items:
         check_hashable(item.type, "an item of a tuple", item)
-    types = (infer_element_type((item,), hint) for item, hint in zip(items, hints, strict=True))
-    return MakeRecord(items, ty.tuple_type(tuple(types)), span=span)
+    return MakeRecord(items, ty.tuple_type(types), span=span)
 
 
 def _lower_dict(node: ast.Dict, scope: Scope, expected: Type | None) -> Expr:

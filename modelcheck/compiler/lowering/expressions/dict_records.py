@@ -249,6 +249,10 @@ def lower_dict_method(record: Expr, node: ast.Call, function: ast.Attribute, sco
         case "copy", [], []:
             copy = ast.copy_location(ast.Dict([None], [function.value]), node)
             return dispatch.lower_expr(copy, scope)
+        case "update", _, _:
+            target = f"{ast.unparse(function.value)}[{min(_all_keys(record))!r}]"
+            hint = f"assign each key in turn, as in `{target} = ...`"
+            raise LoweringError(UnsupportedCall(ast.unparse(function), hint, span=record.span))
         case "get", [key, *rest], [] if len(rest) <= 1:
             default: Expr = none(scope.span(node))
             if rest:

@@ -30,7 +30,7 @@ from modelcheck.compiler.lowering.resolution.record_classes import (
 )
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Expr, Local
+from modelcheck.ir.expr import Call, Expr, Local
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.type_relations import dict_shapes, erase_bounds, is_assignable, union_members
 from modelcheck.ir.types import Type
@@ -66,6 +66,8 @@ def lower_place(
             return st.LocalPlace(name, scope.locals[name], span=span)
         case ast.Attribute(value=ast.Name(id=name) as value) if scope.is_abstract_state(value):
             raise LoweringError(AbstractStateRead(name, span=span))
+        case ast.Attribute(ctx=ast.Load()) if _is_property_read(node, scope):
+            raise NeedsStatement(InvalidAssignmentTarget(verb, span=span), node)
         case ast.Attribute(value=value, attr=name) if (
             instance := scope.writable_instance(value)
         ) and not scope.reads_pre_state:
@@ -99,6 +101,16 @@ def lower_place(
             return st.KeyPlace(base, dispatch.check_type(lowered, key_type), item, span=span)
         case _:
             raise _invalid_target_error(node, scope, verb)
+
+
+def _is_property_read(node: ast.Attribute, scope: Scope) -> bool:
+    """Return whether `node` calls a property, so that a temporary must hold the result."""
+    classes = scope.instance.cls, *scope.context.classes.values()
+    return (
+        any(isinstance(getattr(cls, node.attr, None), property) for cls in classes)
+        and scope.context.inference.needs_extensions(Extensions.OBJECTS)
+        and isinstance(dispatch.lower_expr(node, scope), Call)
+    )
 
 
 def _lower_record_place(node: ast.Attribute, scope: Scope, verb: str) -> st.Place | None:

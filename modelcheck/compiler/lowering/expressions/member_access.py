@@ -26,7 +26,7 @@ from modelcheck.ir.collection_methods import MUTATING_METHODS
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, dict_shapes, is_assignable, union_members
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import Atom, frame_label
+from modelcheck.ir.values import Atom, frame_label, is_tuple
 from modelcheck.lang import Component, Spec
 from modelcheck.lang import old as old_intrinsic
 from modelcheck.loader.errors.classes import ClassAttribute, ComponentAsValue
@@ -55,6 +55,8 @@ def lower_attribute(
 
     Raises: `LoweringError` if the operand has no such field.
     """
+    if node.attr == "__name__" and (name := _lower_class_name(node.value, scope)):
+        return name
     resolved = resolve_instance(node.value, scope)
     if resolved is not None:
         return _lower_instance_attribute(node, *resolved, scope)
@@ -76,6 +78,21 @@ def lower_attribute(
         or _lower_class_constant(operand, node, scope)
         or _lower_record_attribute(operand, node, scope)
     )
+
+
+def _lower_class_name(cls: ast.expr, scope: Scope) -> Expr | None:
+    """Lower `type(record).__name__`, by cases on the class; else return `None`."""
+    match cls:
+        case ast.Call(callee, [value]) if name_resolution.lookup_qualified(callee, scope) is type:
+            record = dispatch.lower_expr(value, scope)
+        case _:
+            return None
+    records = (x for x in union_members(record.type) if isinstance(x, ty.RecordType))
+    named = (x for x in records if not ty.is_dict_record(x) and not is_tuple(x.name))
+    names: dict[Type, Expr] = {x: ex.Literal(x.name, ty.STR, span=record.span) for x in named}
+    if (*names,) != union_members(record.type) or not scope.context.inference.needs_extensions():
+        return None
+    return with_value(record, "the owner", lambda x: unions.split_union(x, lambda y: names[y.type]))
 
 
 def _lower_class_constant(operand: Expr, node: ast.Attribute, scope: Scope) -> Expr | None:

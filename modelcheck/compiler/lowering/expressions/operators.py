@@ -55,7 +55,7 @@ from modelcheck.ir.types import Type
 from modelcheck.lang.processes import processes_of
 from modelcheck.loader.errors import typing
 from modelcheck.loader.errors.expressions import IdentityTest, UnsupportedOperator
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import located, walk
 from modelcheck.passes.expr_properties import is_total, may_choose, strip_narrowing
 from modelcheck.source.span import is_in_source_order
 
@@ -219,6 +219,7 @@ def lower_compare(node: ast.Compare, scope: Scope) -> Expr:
 
     Raises: `LoweringError` if the operand types do not support it.
     """
+    node = _items_as_sets(node, scope)
     if (rewritten := _as_method_call(node, scope) or _compare_items(node, scope)) is not None:
         return dispatch.lower_as(rewritten, scope, ty.BOOL)
     left = dispatch.lower_expr(node.left, scope)
@@ -345,6 +346,9 @@ def _build_identity_test(
         is_copied = isinstance(left, ex.Local) and not is_in_source_order(scope.statements)
         if is_optional or (is_copied and scope.context.inference.needs_extensions()):
             return ex.Literal(isinstance(op, ast.IsNot), ty.BOOL, span=span)
+        if not may_choose(left) and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+            result = ex.Literal(isinstance(op, ast.IsNot), ty.BOOL, span=span)
+            return builders.with_value(left, "the operand", lambda _: result)
         types = format_type(left.type), format_type(right.type)
         raise LoweringError(typing.NonOverlappingComparison(*types, span=span, is_mistake=False))
     relation = ex.Relation.EQ if isinstance(op, ast.Is) else ex.Relation.NE
@@ -577,6 +581,21 @@ def _as_method_call(node: ast.Compare, scope: Scope) -> ast.expr | None:
     if defines(left.type, method):
         return method_call(node, first, method, second)
     return method_call(node, second, reflected, first) if defines(left.type, reflected) else None
+
+
+def _items_as_sets(node: ast.Compare, scope: Scope) -> ast.Compare:
+    """Return `{*a.items()} <= {*b.items()}` for `a.items() <= b.items()`; else `node`."""
+    sets: list[ast.expr] = []
+    for side in (node.left, *node.comparators):
+        match side, node.ops:
+            case ast.Call(ast.Attribute(owner, "items")), [op] if type(op) in ORDERING_METHODS:
+                table = dispatch.lower_expr(owner, scope).type
+                if not isinstance(table, ty.MapType) or is_mutable_inside(table.value):
+                    return node
+                sets.append(ast.Set([ast.Starred(side, ast.Load())]))
+            case _:
+                return node
+    return located(ast.Compare(sets[0], node.ops, sets[1:]), node)
 
 
 def _compare_items(node: ast.Compare, scope: Scope) -> ast.expr | None:

@@ -53,6 +53,7 @@ from modelcheck.ir.type_relations import (
     is_assignable,
     item_types,
     union_members,
+    unorderable_component,
 )
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
@@ -377,6 +378,14 @@ def _lower_sorted(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
     if isinstance(items, ex.Items) and not may_choose(items):
         return _sorted_items(items, descending=descending)
     element = element_type(items.type)
+    if (
+        unorderable_component(element)
+        and scope.context.inference.needs_extensions()
+        and (
+            ranked := key_functions.sorted_by_enum_values(items, items.span, descending=descending)
+        )
+    ):
+        return ranked
     check_orderable(element, items)
     return ex.Sorted(items, descending, ty.ListType(element), span=scope.span(node))
 

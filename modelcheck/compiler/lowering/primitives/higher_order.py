@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import operator
 from collections.abc import Mapping
+from functools import partial, reduce
 from itertools import filterfalse
 from typing import Final
 
@@ -64,8 +65,9 @@ def _application(function: ast.expr, arguments: list[ast.expr], scope: Scope) ->
             parts: list[ast.expr] = []
             if getter is operator.itemgetter:
                 parts = [ast.Subscript(item, key, ast.Load()) for key in keys]
-            elif getter is operator.attrgetter and all(str(n).isidentifier() for n in names):
-                parts = [ast.Attribute(item, str(name), ast.Load()) for name in names]
+            elif getter is operator.attrgetter and all(isinstance(name, str) for name in names):
+                select = partial[ast.expr](ast.Attribute, ctx=ast.Load())
+                parts = [reduce(select, str(name).split("."), item) for name in names]
             if parts:
                 return parts[0] if len(parts) == 1 else ast.Tuple(parts, ast.Load())
         case ast.Attribute(table, "__getitem__"), [item]:

@@ -64,7 +64,7 @@ CallLowering: TypeAlias = Callable[[ast.Call, Scope, Type | None], Expr]
 _MISPLACED_HINTS: Final = {
     "require": "write it as a separate statement, under the conditions that it has here",
     "fail": "write it as a separate statement, under an `if`",
-    "one": "define a module-level constant: `NAME: Final = one(...)`",
+    "one": "define a module-level constant, `FIRST: Final = {}`, and use it here",
     "each": "define a module-level constant: `NAME: Final = each(..., (...))`",
 }
 """Hints for intrinsics that are not allowed in expressions."""
@@ -235,7 +235,8 @@ def _reject_old_as_value(node: ast.Call, scope: Scope, _expected: Type | None) -
 
 def _reject_misplaced_intrinsic(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
     name = ast.unparse(node.func).rpartition(".")[2]
-    raise LoweringError(UnsupportedCall(name, _MISPLACED_HINTS[name], span=scope.span(node)))
+    hint = _MISPLACED_HINTS[name].format(ast.unparse(node))
+    raise LoweringError(UnsupportedCall(name, hint, span=scope.span(node)))
 
 
 def _reject_formula_as_value(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:

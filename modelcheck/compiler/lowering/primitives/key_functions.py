@@ -9,10 +9,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import NamedTuple
 
 from modelcheck.compiler.lowering.core import builders, dispatch
 from modelcheck.compiler.lowering.core.arguments import require_deterministic, signature_error
+from modelcheck.compiler.lowering.core.coercions import enum_value
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type_with_article
@@ -27,6 +29,7 @@ from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.type_relations import element_type, unorderable_component
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors.checks import OrderDependentList
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.span import Span
 
 KEY_VARIABLE = "the key"
@@ -148,6 +151,29 @@ def sorted_by(keyed: KeyedItems, span: Span, *, descending: bool) -> Expr:
     )
     only_match = ex.UniqueElement(matches, None, item.type, span=span)
     return ex.ListComprehension(only_match, (key_generator,), list_type, span=span)
+
+
+def sorted_by_enum_values(items: Expr, span: Span, *, descending: bool) -> Expr | None:
+    """Sort items in which an enum is not declared by value; `None` if that gives no order."""
+    item, each_item = builders.bind("the item", items)
+    key = _with_enum_values(item)
+    if unorderable_component(key.type) is not None or may_choose(items):
+        return None
+    keys = builders.iterator(key, [each_item], span)
+    ranking = ex.Sorted(keys, descending, ty.ListType(key.type), span=span)
+    ranked, each_key = builders.bind(KEY_VARIABLE, ranking)
+    # The key is injective, so this set has one member.
+    matching = replace(each_item, conditions=(builders.compare(key, "==", ranked),))
+    matches = ex.SetComprehension(item, (matching,), ty.SetType(item.type), span=span)
+    only_match = ex.UniqueElement(matches, None, item.type, span=span)
+    return ex.ListComprehension(only_match, (each_key,), ty.ListType(item.type), span=span)
+
+
+def _with_enum_values(value: Expr) -> Expr:
+    if isinstance(type_ := value.type, ty.RecordType) and type_.ordered and not type_.mutable:
+        parts = (ex.Attribute(value, *field, span=value.span) for field in type_.fields)
+        return builders.make_tuple([*map(_with_enum_values, parts)], value.span)
+    return enum_value(value)
 
 
 def tuples_as_records(items: Expr) -> Expr:

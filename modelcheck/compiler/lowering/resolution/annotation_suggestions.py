@@ -105,3 +105,7 @@ def suggest_immutable_type(type_: Type) -> str:
             return f"`tuple[{ty.show_type(element)}, ...]`"
         case _:
             return "`@dataclass(frozen=True)` on its class, and give its fields immutable types"
+
+
+def suggest_integer(infinity: str) -> str:
+    return f"if `{infinity}` is only compared, replace it by an `int` beyond every other value"

@@ -10,6 +10,7 @@ from itertools import repeat
 from typing import Any, cast
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.unions import join_types, merge_types
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.record_classes import (
@@ -102,6 +103,8 @@ def _record_constant(
 ) -> tuple[Value, Type] | None:
     observe_construction(cls, context)
     type_ = type_analysis.analyse_annotation(cls, context, span)
+    if isinstance(type_, ty.UnionType) and context.inference.needs_extensions(Extensions.OBJECTS):
+        type_ = type_analysis.analyse_record_class(cls, context, span)  # without its subclasses
     declared = type_.fields if isinstance(type_, ty.RecordType) else ()
     converted: list[tuple[Value, Type] | None] = []
     for value, (name, expected) in zip(values, declared, strict=False):

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import ast
 import builtins
+import math
 from contextlib import suppress
 from dataclasses import replace
 from enum import Enum
 from functools import partial
 from types import FunctionType, ModuleType
-from typing import Final, TypeGuard, is_typeddict
+from typing import Final, NewType, TypeGuard, is_typeddict
 
 from modelcheck.compiler.lowering.core.builders import integer
 from modelcheck.compiler.lowering.core.context import Callback, Instance, LoweringError
@@ -18,7 +19,11 @@ from modelcheck.compiler.lowering.core.method_rewrites import access_root, is_lo
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import element_by_index_error
 from modelcheck.compiler.lowering.resolution import constants
-from modelcheck.compiler.lowering.resolution.record_classes import has_class_constant
+from modelcheck.compiler.lowering.resolution.annotation_suggestions import suggest_integer
+from modelcheck.compiler.lowering.resolution.record_classes import (
+    has_class_constant,
+    is_plain_class,
+)
 from modelcheck.compiler.lowering.resolution.source_lookup import BOUND_CLASS
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
@@ -33,7 +38,7 @@ from modelcheck.loader.errors.temporal import AbstractStateRead
 from modelcheck.loader.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.loader.syntax.language_imports import import_hint
 from modelcheck.loader.syntax.traversal import unqualified_name, walk
-from modelcheck.source.quoting import did_you_mean
+from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span
 
 MISSING: Final = object()
@@ -164,10 +169,23 @@ def lower_global(
     if constant is None:
         if callable(obj) or isinstance(obj, ModuleType):
             raise LoweringError(_not_a_value_error(name, obj, span))
-        raise LoweringError(expressions.UnsupportedConstant(name, type(obj).__name__, span=span))
+        hint, found = _constant_hint(name, obj, scope), type(obj).__name__
+        raise LoweringError(expressions.UnsupportedConstant(name, found, hint, span=span))
     if type(obj) in {tuple, frozenset, Map} and (declared := _declared_type(name, scope, span)):
         constant = constants.to_nested_constant(obj, scope.context, span, declared) or constant
     return Constant(name, *constant, span=span)
+
+
+def _constant_hint(name: str, obj: object, scope: Scope) -> str:
+    """Suggest how to compile an infinity, or a constant that holds plain objects; else ""."""
+    if isinstance(obj, float) and math.isinf(obj):
+        return suggest_integer(name)
+    items = [*obj.values()] if isinstance(obj, (dict, Map)) else obj
+    classes = map(type, items if isinstance(items, (list, tuple, set, frozenset)) else [obj])
+    if plain := sorted({cls.__name__ for cls in classes if is_plain_class(cls, scope.context)}):
+        rewrite = f"declare {quote_names(plain)} with `@dataclass(frozen=True)` and no `__init__`"
+        return f"if these objects are never changed or compared, {rewrite}"
+    return ""
 
 
 def _declared_type(name: str, scope: Scope, span: Span) -> Type | None:
@@ -330,6 +348,9 @@ def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
         misuse = "be tested for, because its values are plain integers"
         hint = "test for the other members of the union, as in `x is not None`"
         raise LoweringError(InvalidMonotonicType(obj.__name__, misuse, hint, span=span))
+    if isinstance(obj, NewType):
+        hint = "a `NewType` is no class at run time"
+        raise LoweringError(UnsupportedType(ast.unparse(node), hint, span=span))
     if is_typeddict(obj):
         hint = "a `TypedDict` is no class at run time: test a key, as in `'key' in d`"
         raise LoweringError(UnsupportedType(ast.unparse(node), hint, span=span))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import types
 import typing
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -39,13 +40,14 @@ from typing import (
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside
-from modelcheck.compiler.lowering.core.inference import Shape, typed_dict_shapes
+from modelcheck.compiler.lowering.core.inference import Extensions, Shape, typed_dict_shapes
 from modelcheck.compiler.lowering.core.type_errors import overlap_error
 from modelcheck.compiler.lowering.resolution import record_classes, special_types
 from modelcheck.compiler.lowering.resolution.annotation_suggestions import (
     format_annotation,
     suggest_annotation,
     suggest_immutable_type,
+    suggest_integer,
 )
 from modelcheck.compiler.lowering.resolution.initialisers import find_initialiser
 from modelcheck.ir import types as ty
@@ -76,6 +78,7 @@ _Named = TypeVar("_Named", ty.SortType, ty.EnumType, ty.RecordType)
 MAX_COUNT: Final = 255
 """Default maximum count of an element in a `Counter`, chosen to fit in a byte."""
 
+_INFINITY: Final = r"-?(math\.inf\b|float\(.-?inf.\))"
 _ARITY: Final[Mapping[object, int]] = {
     set: 1,
     frozenset: 1,
@@ -145,6 +148,25 @@ def analyse_shape(shape: Shape, context: LoweringContext, span: Span) -> ty.Reco
     Raises: `LoweringError` if a `TypedDict` gives a key an unsupported type.
     """
     return _TypeAnalyser(context, span, {}).analyse_shape(shape)
+
+
+def tuple_with_list(
+    items: tuple[Type, ...], context: LoweringContext, span: Span
+) -> ty.RecordType | None:
+    """Return the type of a result such as `(node, [message])`: an object, to the alias analysis."""
+    lists = [*filter(is_mutable_inside, items)]
+    is_flat = all(isinstance(x, ty.ListType) and not is_mutable_inside(x.element) for x in lists)
+    if len(lists) != 1 or not is_flat or not context.inference.needs_extensions(Extensions.OBJECTS):
+        return None
+    found, role = ty.show_type(lists[0]), "an item of a tuple"
+    context.list_in_tuple = typing_errors.NestedMutableType(found, role, "", span=span)
+    return replace(ty.tuple_type(items), mutable=True)
+
+
+def is_new_scalar(obj: object, context: LoweringContext) -> TypeGuard[typing.NewType]:
+    """Return whether `obj` is a `NewType` of `int` or `str`, which can hide no bounds."""
+    is_scalar = isinstance(obj, typing.NewType) and obj.__supertype__ in (int, str)
+    return is_scalar and context.inference.needs_extensions(Extensions.OBJECTS)
 
 
 def is_record_class(obj: object) -> TypeGuard[type]:
@@ -246,6 +268,8 @@ class _TypeAnalyser:
     def _analyse_without_bounds(self, annotation: object) -> Type:
         if isinstance(annotation, TypeVar) and annotation in self.variables:
             return self.variables[annotation]
+        if is_new_scalar(annotation, self.context):
+            annotation = annotation.__supertype__
         if annotation is bool:
             return ty.BOOL
         if annotation is int:
@@ -270,6 +294,8 @@ class _TypeAnalyser:
             return self._analyse_generic(annotation, origin, get_args(annotation))
         if is_monotonic(annotation):
             return special_types.monotonic_type(annotation, self.context, self.span)
+        if annotation is float and (found := re.search(_INFINITY, self.context.loaded.source.text)):
+            raise self._unsupported(annotation, f"{suggest_integer(found[0])}, and write `int`")
         if isinstance(annotation, type):
             return self._analyse_class(annotation)
         raise self._unsupported(annotation, suggest_annotation(annotation))
@@ -303,6 +329,10 @@ class _TypeAnalyser:
             element = self._analyse_immutable(arguments[0], "an item of a tuple")
             return ty.ListType(element, kind=ty.ListKind.TUPLE)
         if origin is tuple and arguments and ... not in arguments:
+            if list in map(get_origin, arguments) and not self.bounded:
+                parts = tuple(map(self.analyse, arguments))
+                if result := tuple_with_list(parts, self.context, self.span):
+                    return result
             items = (self._analyse_immutable(item, "an item of a tuple") for item in arguments)
             return ty.tuple_type(tuple(items))
         if origin is Counter:

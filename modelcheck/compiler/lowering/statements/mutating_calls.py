@@ -23,7 +23,7 @@ from modelcheck.compiler.lowering.primitives.dicts import lower_popped_pair
 from modelcheck.compiler.lowering.primitives.lists import lower_elements, lower_pop_index
 from modelcheck.compiler.lowering.primitives.sets import arbitrary_member
 from modelcheck.ir import expr as ex
-from modelcheck.ir.collection_methods import HEAP_POPS
+from modelcheck.ir.collection_methods import HEAP_POPS, MUTATING_METHODS
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, KeyPlace, Place, Stmt
 from modelcheck.ir.traversal import walk
@@ -100,7 +100,10 @@ def is_mutating_call(node: ast.Call, scope: Scope) -> bool:
     try:
         place = lvalues.lower_place(node.func.value, scope)
     except LoweringError as error:
-        if isinstance(error, NeedsStatement) and isinstance(error.diagnostic, NotNarrowed):
+        if isinstance(error, NeedsStatement) and (
+            isinstance(error.diagnostic, NotNarrowed)
+            or (isinstance(error.node, ast.Attribute) and node.func.attr in MUTATING_METHODS)
+        ):
             raise
         return False
     receiver = dispatch.apply_narrowing(read_place(place), scope)

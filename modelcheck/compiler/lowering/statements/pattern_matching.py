@@ -444,6 +444,11 @@ def _compile_class_pattern(pattern: ast.MatchClass, subject: Expr, scope: Scope)
     type_ = name_resolution.resolve_class_type(pattern.cls, scope)
     if type_ in {ty.BOOL, ty.INT, ty.STR}:
         return _compile_builtin_pattern(pattern, subject, type_, scope)
+    options = type_relations.union_members(subject.type)
+    derived = tuple(x for x in options if x in type_relations.union_members(type_))
+    is_class = isinstance(name_resolution.lookup_qualified(pattern.cls, scope), type)
+    if is_class and derived and type_ not in derived and scope.context.inference.needs_extensions():
+        type_ = derived[0]  # A base class is a union, whose first member stands for all.
     if not isinstance(type_, ty.RecordType | ty.SortType | ty.EnumType):
         raise LoweringError(UnsupportedPattern(span=span))
     if type_ not in type_relations.union_members(subject.type):
@@ -451,10 +456,12 @@ def _compile_class_pattern(pattern: ast.MatchClass, subject: Expr, scope: Scope)
             reason = f"the value is {type_errors.format_type(subject.type)} here, after narrowing"
             raise LoweringError(UnreachableStatement(reason, span=span))
         raise LoweringError(type_errors.type_mismatch_error(subject.type, type_, span))
-    test, subject = _test_members(subject, (type_,), span)
+    test, subject = _test_members(subject, derived, span)
     tests = [test]
     for name, inner in _field_subpatterns(pattern, type_, scope):
         field_type = type_.field_type(name) if isinstance(type_, ty.RecordType) else None
+        if any(isinstance(x, ty.RecordType) and x.field_type(name) != field_type for x in derived):
+            raise LoweringError(UnsupportedPattern(span=span))
         field = ex.Attribute(subject, name, field_type or ty.NEVER, span=scope.span(inner))
         tests.append(_compile_pattern(inner, field, scope))
     return _all_of(tests)

@@ -85,7 +85,7 @@ class Side(Enum):
     RIGHT = 1
 
 
-Number = NewType("Number", int)
+Number = NewType("Number", bool)
 
 
 @dataclass(eq=False, frozen=True)

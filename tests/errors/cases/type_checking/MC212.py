@@ -51,8 +51,8 @@ class Commit(Spec):
         require(self.phase[n] == n)  # error: MC212
         require(self.network != self.phase)  # error: MC212
         require(self.network == [])  # error: MC212
-        require(len(self.network) is None)  # error: MC212
-        require(None is not n)  # error: MC212
+        require(len(self.network) is None)
+        require(None is not n)
         require(n != None)  # error: MC212
         require(self.network == {n})  # error: MC212
         require(self.network == set() and [] != [n] and self.decided == b)

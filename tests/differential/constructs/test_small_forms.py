@@ -1,0 +1,158 @@
+"""Small idioms of implementations agree with the Python tier, or have a note with a rewrite."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from pathlib import Path
+from textwrap import indent
+
+import pytest
+from support.nearby_states import LazyStateSpace
+from support.oracles.semantics_comparison import SemanticsComparison
+from support.python_tier import PRELUDE, check, violations
+
+from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.compiler.pipeline import lower
+from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.runner.speculation import FIRST_INTEGERS
+from modelcheck.source.diagnostic import SpecError
+
+TEMPLATE = """\
+import enum, math, operator, typing
+Term = typing.NewType("Term", int)
+class Code(enum.StrEnum):
+    Z = "z"
+    A = "a"
+@dataclass(frozen=True)
+class Base:
+    n: Term
+@dataclass(frozen=True)
+class Ping(Base): ...
+@dataclass(frozen=True)
+class Pong(Base): ...
+class Sent(NamedTuple):
+    code: Code
+    body: Ping
+@dataclass
+class Peer:
+    log: list[int]
+    @property
+    def entries(self): return self.log
+    @property
+    def snapshot(self): return list(self.log)
+def make(cls, n): return cls(n)
+def message(kind, **body): return {"type": kind, **body}
+def fresh(k) -> tuple[int, list[int]]: return (k, [k]) if k else (2, [])
+def shared(k, items): return k, items
+def size(k, items): return k + len(items)
+MODULE
+class S(Spec):
+    peer: Peer = Peer([])
+    last: int = 0
+    steps: int = 0
+    @invariant
+    def small(self): return self.last + len(self.peer.log) < 2
+    @action
+    def step(self, k: Literal[0, 1, 2]):
+        require(self.steps < 2)
+        self.steps += 1
+"""
+COMPILED = {
+    "NewType": "self.last = Ping(Term(k)).n",
+    "StrEnum": "xs = sorted([(Code.Z, 0), (Code.A, k), (Code.A, 1)]); self.last = xs[1][1]",
+    "items": "self.last = int({1: k}.items() <= {1: 1, 2: k}.items())",
+    "fresh list": "n, out = fresh(k); out.append(n); self.peer.log += out",
+    "starred result": "self.last = size(*fresh(k))",
+    "optional copy": "p = copy.deepcopy(self.peer if k else None) or Peer([1]); p.log.append(k)\n"
+    "self.last = sum(p.log)",
+    "property": "self.peer.entries.append(k)",
+    "property that copies": "self.peer.snapshot.append(k)",
+    "never None": "self.last = 5 if self.last is None else k",
+    "class name": "m = Ping(0) if k else Pong(0); self.last = k + (type(m).__name__ == 'Ping')",
+    "keywords": "m = message('a', n=k, ok=True); self.last = m['n'] + (m['type'] == 'a')",
+    "attrgetter": "xs = [Sent(Code.A, Ping(k)), Sent(Code.Z, Ping(1))]\n"
+    "self.last = max(xs, key=operator.attrgetter('body.n')).body.n",
+    "class argument": "self.last = make(Ping, k).n + isinstance(make(Pong, k), Pong)",
+    "base pattern": "match [Ping(1), Pong(2), None][k]:\n    case Base(n): self.last = n",
+}
+SHARED_LISTS = [
+    "n, out = shared(k, self.peer.log); out.append(n)",
+    "pair = shared(k, self.peer.log); self.peer.log.append(k); self.last = len(pair[1])",
+    "pair = fresh(k); n, out = pair; out.append(n); self.last = len(pair[1])",
+    "for n, out in [shared(k, self.peer.log)]: out.append(n)",
+    "for out in (self.peer.log,) * 2: out.append(k)",
+    "match shared(k, self.peer.log):\n    case (n, out): out.append(n)",
+    "xs = [k]; pair = (k, xs) if k else (None, xs); xs.append(1); self.last = len(pair[1])",
+]
+REWRITES = {
+    "`math.inf` is only compared": ("", "self.last = min(k, «math.inf→9»)"),
+    "`float('inf')` is only compared": ("", "self.last = min(k, «float('inf')→9»)"),
+    "`FIRST: Final = one(P)`": ("«→FIRST = one(P)»", "self.last = int(oneof(P) == «one(P)→FIRST»)"),
+    "rename it to `_get`": (
+        "class C:\n    def get(self): return self.«_→»_get()\n    def «_→»_get(self): return 2",
+        "self.last = C().get()",
+    ),
+    "declare `C`, `D` with": (
+        (
+            "«→@dataclass(frozen=True)»\nclass C:\n    «def __init__(self, n): self.n = n→n: int»\n"
+            "«→@dataclass(frozen=True)»\nclass D(C): ...\nTABLE = {0: C(1), 1: D(2)}"
+        ),
+        "self.last = TABLE[k % 2].n",
+    ),
+    "`d['n'] = ...`": (
+        "class D(typing.TypedDict):\n    n: int",
+        "d, e = D(n=0), D(n=k); «d.update(e)→d['n'] = e['n']»; self.last = d['n']",
+    ),
+    "by a `@dataclass`": (
+        "@dataclass\nclass C:\n    a: set[int]\n    b: int",
+        "x = «→C»({k}, k); self.last = x«[1]→.b»",
+    ),
+    "`list(...)`": ("", "xs = «→list»(x for x in range(k)); n = k; self.last = n + len([*xs])"),
+}
+
+
+def spec_text(body: str, module: str = "") -> str:
+    return TEMPLATE.replace("MODULE", module) + indent(body, " " * 8) + "\n"
+
+
+def lowered(text: str) -> LoadedSpec:
+    file = load_spec_file(Path("spec.py"), {}, text=PRELUDE + text)
+    return lower(replace(file, presumed_integers=FIRST_INTEGERS), "S")
+
+
+def assert_agrees(text: str, original: str | None = None) -> None:
+    compiled = SemanticsComparison(LazyStateSpace(lowered(text))).compare_states()
+    expected = check(original or text)
+    assert (compiled.states, compiled.errors) == (expected.statistics.distinct, 0)
+    assert (("small", False) in compiled.truths) == ("small" in violations(expected))
+
+
+@pytest.mark.parametrize("form", COMPILED)
+def test_a_small_form_has_the_states_and_verdicts_of_the_python_tier(form):
+    assert_agrees(spec_text(COMPILED[form]))
+
+
+@pytest.mark.parametrize("body", SHARED_LISTS)
+def test_a_list_that_a_tuple_shares_is_compiled_correctly_or_not_at_all(body):
+    notes = ()
+    try:
+        assert_agrees(spec_text(body))
+    except SpecError as error:
+        notes = error.diagnostics
+    assert not any(note.rejects for note in notes)
+
+
+def test_a_new_type_is_no_class_to_test_for():
+    with pytest.raises(SpecError):
+        lowered(spec_text("require(isinstance(k, Term))"))
+
+
+@pytest.mark.parametrize("advice", REWRITES)
+def test_following_a_note_compiles_the_spec_and_keeps_its_states(advice):
+    module, body = REWRITES[advice]
+    before, after = (re.sub("«(.*?)→(.*?)»", x, spec_text(body, module)) for x in (r"\1", r"\2"))
+    with pytest.raises(SpecError) as raised:
+        lowered(before)
+    assert all(advice in note.help and not note.rejects for note in raised.value.diagnostics)
+    assert_agrees(after, before)
