@@ -87,7 +87,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         try:
             lowered, falls_through = lower_statement(node, scope)
         except LoweringError as error:
-            from modelcheck.compiler.lowering.calls.devirtualisation import lower_dispatch
+            from modelcheck.compiler.lowering.statements.devirtualisation import lower_dispatch
 
             with suppress(LoweringError):
                 lowered, falls_through = lower_dispatch(node, nodes[index + 1 :], scope)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from copy import deepcopy
 from typing import Final
 
@@ -131,7 +131,7 @@ def _exception_parts(cls: type, call: ast.Call, scope: Scope) -> dict[str, ast.e
     return {k: x for k, x in read.items() if not may_choose(dispatch.lower_expr(x, scope))}
 
 
-def bind_exception(name: str, parts: dict[str, ast.expr], scope: Scope) -> tuple[Stmt, ...]:
+def bind_exception(name: str, parts: Mapping[str, ast.expr], scope: Scope) -> tuple[Stmt, ...]:
     """Assign the locals that stand for the attributes of the exception `name`, and no others."""
     scope.assigned -= {f"{name}.{part}" for part in scope.context.inference.exception_parts}
     stores = (ast.Assign([ast.Name(f"{name}.{k}", ast.Store())], x) for k, x in parts.items())
@@ -150,7 +150,7 @@ def lower_exception_binding(node: ast.stmt, scope: Scope) -> tuple[Stmt, ...] | 
             scope.exceptions[name] = scope.exceptions[source]
             names = {x: f"{source}.{x}" for x in sorted(scope.context.inference.exception_parts)}
             parts = {k: located(ast.Name(x), node) for k, x in names.items() if x in scope.assigned}
-            return bind_exception(name, {**parts}, scope)
+            return bind_exception(name, parts, scope)
         case ast.Call(callee, arguments, keywords):
             cls = lookup_qualified(callee, scope)
             if isinstance(cls, type) and (parts := _exception_parts(cls, value, scope)) is not None:
