@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
@@ -80,6 +80,7 @@ def lower(
     *,
     is_refined: bool = False,
     field_types: Mapping[str, Type] | None = None,
+    compiles_class_features: bool = True,
 ) -> LoadedSpec:
     """Lower the spec class `name` of a loaded file to typed IR, without running any method.
 
@@ -91,9 +92,11 @@ def lower(
     plain_attempts = attempts
     shapes: DictShapes | None = find_dict_shapes(loaded)
     compiles_undeclared, extensions, wanted = True, Extensions.NONE, set[Extensions]()
+    has_class_features = False
     while shapes is not None:
         inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
         inference.extensions = extensions
+        inference.compiles_class_features = compiles_class_features
         try:
             return _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
         except SpecError as error:
@@ -102,6 +105,7 @@ def lower(
                 compiles_undeclared = False  # the Python tier has fewer rules for components
                 continue
             attempts.append((_as_notes(error) if shapes.classes else error, error))
+        has_class_features |= inference.has_class_features
         shapes = shapes.next_attempt(inference.record_fields)
         wanted = {level for level in wanted | inference.wanted_extensions if level > extensions}
         if shapes is None and wanted:
@@ -114,6 +118,12 @@ def lower(
     best, cause = min(attempts, key=lambda attempt: len(attempt[0].diagnostics))
     if isinstance(cause, _PartlyLoweredError) and not any(x.rejects for x in best.diagnostics):
         raise SpecError(*without_unknown_types(best.diagnostics), *cause.later())
+    if compiles_class_features and has_class_features and _mistakes([(best, cause)]):
+        # Like the extensions, compiling a class must not reject a spec that CPython can run.
+        try:
+            lower(loaded, name, is_refined=is_refined, compiles_class_features=False)
+        except SpecError as plain:
+            best = _as_notes(best, unless=_mistakes([(plain, plain)]))
     raise best
 
 
@@ -121,12 +131,13 @@ def _mistakes(attempts: Iterable[tuple[SpecError, SpecError]]) -> set[tuple[str,
     return {(x.code, x.span) for error, _ in attempts for x in error.diagnostics if x.rejects}
 
 
-def _as_notes(error: SpecError) -> SpecError:
+def _as_notes(error: SpecError, unless: Container[tuple[str, Span]] = ()) -> SpecError:
     """Return `error` without certain mistakes: a dict can do more than the record for it."""
     return SpecError(
         *(
             replace(diagnostic, is_mistake=False)
             if isinstance(diagnostic, NotCompilable)
+            and (diagnostic.code, diagnostic.span) not in unless
             else diagnostic
             for diagnostic in error.diagnostics
         )
@@ -223,6 +234,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         error = _PartlyLoweredError(*_at_users_lines(causes, context), *uncalled)
         error.later = partial(_remaining_limits, module, context)
         raise error
+    context.has_all_bodies = True
     usage = unused.analyse_parameter_usage(loaded, spec.cls, module.fields)
     parameters = [
         (parameter.name, parameter.value) for parameter in (*loaded.parameters, *usage.imported)

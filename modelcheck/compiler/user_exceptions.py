@@ -13,10 +13,11 @@ handler takes its place.  A `raise` in a loop first moves behind it, with a flag
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from itertools import takewhile
+from itertools import count, takewhile
+from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
@@ -33,6 +34,7 @@ from modelcheck.ir.types import BOOL
 from modelcheck.loader.errors.expressions import TryStatement
 from modelcheck.source.span import Span
 
+_MAX_SPLITS: Final = 512  # each conditional `raise` may double the code after it
 _Handlers = dict[Span, Callable[[Body], Body]]
 
 
@@ -85,7 +87,7 @@ def lower_user_try(
         handlers |= dict.fromkeys(spans, partial(handle, handler))
         if not (spans or handler.name):
             handle(handler, (st.Fail(""),))  # It never runs, but its frames need types.
-    body = _with_handlers(body, handlers, otherwise)
+    body = _with_handlers(body, handlers, otherwise, count())
     flow.restore_flow_state(scope, flow.merge_flow_states(ends, before))
     return body, any(is_live for _, is_live in ends)
 
@@ -114,7 +116,8 @@ def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
                     store = st.Assign(place, Literal(True, BOOL, span=span), span=span)
                     exits[span] = lambda _, store=store: (store, st.Break(span=store.span))
                     tests.append(st.If(flag, (failure,), (), span=span))
-                inner = _with_handlers(_expose_raises(statement.body, names, scope), exits, ())
+                exposed = _expose_raises(statement.body, names, scope)
+                inner = _with_handlers(exposed, exits, (), count())
                 result += replace(statement, body=inner), *tests
             case st.CallStmt(call, target) | st.Assign(target, call, in_place=False) if (
                 isinstance(call, Call)
@@ -131,7 +134,7 @@ def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
     return tuple(result)
 
 
-def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body) -> Body:
+def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body, splits: Iterator[int]) -> Body:
     """Replace each `raise` by its handler; the paths without one end with `otherwise`."""
     for index, statement in enumerate(body):
         match statement:
@@ -142,8 +145,11 @@ def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body) -> Body:
             case st.If(test, then, orelse) if any(
                 isinstance(node, st.Fail) and node.span in handlers for node in walk(statement)
             ):
+                if next(splits) == _MAX_SPLITS:
+                    hint = "too many paths lead through the `try` that catches what this raises"
+                    raise LoweringError(TryStatement(hint, span=statement.span))
                 paths = ((*branch, *body[index + 1 :]) for branch in (then, orelse))
-                branches = (_with_handlers(path, handlers, otherwise) for path in paths)
+                branches = (_with_handlers(path, handlers, otherwise, splits) for path in paths)
                 return (*body[:index], st.If(test, *branches, span=statement.span))
             case _:
                 pass

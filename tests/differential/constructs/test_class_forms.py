@@ -14,9 +14,11 @@ from support.ir_verifier import verify_module
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.engines.options import OptLevel
+from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
+from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough
 
@@ -266,6 +268,16 @@ box = Box()
 --
 self.box.x = k + 1  #!
 """,
+    "assign `a` in `__post_init__`": """
+@dataclass
+class Box:
+    a: int = field(init=False, default=0)  #!
+    «→def __post_init__(self): self.a = 0»
+--
+box: Box = Box()
+--
+self.box.a = k + 1
+""",
     "is generic": """
 T = TypeVar("T")
 @dataclass
@@ -361,3 +373,46 @@ def test_a_class_that_changes_is_left_to_the_python_tier(tmp_path: Path) -> None
     body = "self.n = int(isinstance(Node(), self.kind))\nself.kind = Sub\n"
     file = load(f"class Sub(Node): ...\n--\nkind = Node\n--\n{body}", tmp_path / "spec.py")
     assert select_tier(file, "S").reasons
+
+
+VALIDATED: Final = """
+@dataclass(frozen=True)
+class Box:
+    a: Literal[0, 1]
+    def __post_init__(self): assert self.a
+"""
+
+
+@pytest.mark.parametrize("value", ["Sub().level", "Box(1).a", "Pair.make().a"])
+def test_a_mistake_that_only_a_compiled_class_reveals_is_a_note(value: str, tmp_path: Path) -> None:
+    classes = VALIDATED + (
+        "class Sub(Node):\n    def reset(self): pass\n@dataclass\nclass Pair:\n    a: int\n"
+        "    @classmethod\n    def make(cls): return cls(1)\n"
+    )
+    case = f"{classes}--\n--\nself.n = int({value} == 'a')\n"
+    assert [x.code for x in select_tier(load(case, tmp_path / "a.py"), "S").reasons] == ["MC212"]
+    with pytest.raises(SpecError):
+        select_tier(load(case + "require(self.n != 'a')\n", tmp_path / "b.py"), "S")
+
+
+def test_an_object_that_the_spec_does_not_read_leaves_its_digest_alone(tmp_path: Path) -> None:
+    constants = {"a.py": "", "b.py": "FULL = Box(1)\ndef other(): return FULL\n"}
+    files = (
+        load(f"{VALIDATED}{text}--\n--\nself.n = k\n", tmp_path / name)
+        for name, text in constants.items()
+    )
+    assert len({module_digest(select_tier(file, "S").module) for file in files}) == 1
+
+
+def test_a_parameter_does_not_range_over_a_class_that_validates(tmp_path: Path) -> None:
+    case = f"{VALIDATED}--\n@action\ndef put(self, box: Box): self.n = box.a\n--\nself.n = k\n"
+    with pytest.raises(SpecError) as raised:
+        select_tier(load(case, tmp_path / "spec.py"), "S")
+    assert [x.code for x in raised.value.diagnostics] == ["MC161"]
+
+
+def test_a_builtin_that_is_registered_with_an_abc_is_not_compiled(tmp_path: Path) -> None:
+    classes = "class Key(ABC): ...\nKey.register(int)\n"
+    body = "self.x = 1 if k else Node()\nself.n = int(isinstance(self.x, Key))\n"
+    case = f"{classes}--\nx: Node | int = 0\n--\n{body}"
+    assert select_tier(load(case, tmp_path / "spec.py"), "S").reasons

@@ -263,6 +263,7 @@ REWRITES = {
 
 NOT_COMPILED = {
     "yield in a try": "for m in self.peer.guarded():\n    self.last = self.other.valid(k)",
+    "paths": "try:\n" + "    if k: self.peer.valid(k)\n" * 11 + "except Stale:\n    pass",
     "short circuit": "self.last = int(any(self.peer.run(k)))",
     "chosen name": "getattr(self, oneof(['send', 'forget']))(k)",
     "raised in a loop": "try:\n    self.peer.handle(k)\nexcept Old as e:\n    self.last = e.k",

@@ -198,6 +198,7 @@ class LoweringContext:
     hierarchies: dict[type, list[type]] = field(default_factory=dict[type, list[type]])
     """The classes that each annotation has stood for in this round."""
     records_in_progress: tuple[type, ...] = ()
+    has_all_bodies: bool = False
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
     list_in_tuple: Diagnostic | None = None

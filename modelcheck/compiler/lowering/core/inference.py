@@ -246,6 +246,9 @@ class Inference:
     compiles_undeclared_components: bool = True
     """Whether a component without an annotation is compiled; one that selects claims always is."""
     has_undeclared_components: bool = False
+    compiles_class_features: bool = True
+    """Whether classes may be more than records: see `record_classes.has_class_features`."""
+    has_class_features: bool = False
     extensions: Extensions = Extensions.NONE
     wanted_extensions: set[Extensions] = field(default_factory=set[Extensions])
     is_speculative: bool = False
@@ -264,6 +267,11 @@ class Inference:
         """Record that these extensions may help; return whether this attempt uses them."""
         self.wanted_extensions.add(level)
         return self.extensions >= level
+
+    def needs_class_features(self) -> bool:
+        """Record that a class is more than a record; return whether this attempt compiles it."""
+        self.has_class_features = True
+        return self.compiles_class_features
 
     def finish_round(self) -> bool:
         """Return whether the facts are final.  Raises: `SpecError` if they keep changing."""
@@ -348,7 +356,7 @@ class Inference:
             return
         types = self.record_fields if (cls, name) in self.record_fields else self.attribute_options
         known = types.get((cls, name), declared)
-        if (refined := with_options(known, value.type)) != known:
+        if (refined := with_options(known, value.type)) != known and self.needs_class_features():
             types[cls, name] = refined
             self.unsettled = RecursiveType(cls.__name__, span=value.span)
 

@@ -273,7 +273,11 @@ class _SignatureBuilder:
         )
 
     def _enumerable(self, name: str, type_: Type | None) -> Type:
-        if type_ and (is_enumerable(type_) or self._is_grown(type_) or self._is_logged(type_)):
+        classes = self.scope.context.classes
+        records = (x for x in nested_types(type_ or ty.NEVER) if isinstance(x, ty.RecordType))
+        if any(hasattr(classes.get(record.name), "__post_init__") for record in records):
+            pass  # The type may have values that the constructor rejects.
+        elif type_ and (is_enumerable(type_) or self._is_grown(type_) or self._is_logged(type_)):
             return type_
         if self.role is Role.TEMPORAL and isinstance(type_, ty.IntType) and type_.sort is not None:
             return type_

@@ -6,14 +6,15 @@ import ast
 import sys
 from abc import ABC, ABCMeta
 from collections.abc import Iterator
+from dataclasses import fields
 from inspect import getattr_static, isabstract, unwrap
 from types import FunctionType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType
-from typing import Final, Generic, TypeGuard
+from typing import Any, Final, Generic, TypeGuard
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.resolution.source_lookup import class_body
 from modelcheck.ir.type_relations import union_members
-from modelcheck.ir.types import EnumType, RecordType, Type
+from modelcheck.ir.types import NONE, EnumType, RecordType, Type
 from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.lang.order import field_names
 from modelcheck.loader.errors.typing import UnsupportedType
@@ -88,7 +89,19 @@ def instances_of(cls: object, type_: Type, context: LoweringContext) -> list[Typ
         not is_decorated(x) and x.__bases__ not in {(object,), (tuple,)}
         for x in found.values() or [cls]
     )
+    if type(cls) is ABCMeta and {*union_members(type_)} - {*classes, NONE}:
+        return None  # a builtin class may be registered with it
     return list[Type](found) if classes and inherits else None
+
+
+def has_class_features(cls: type[Any]) -> bool:
+    """Return whether a record class inherits without a decorator, or has a special initialiser."""
+    if is_decorated(cls):
+        is_computed = hasattr(cls, "__post_init__") or not all(x.init for x in fields(cls))
+        return is_computed or not vars(cls)["__dataclass_params__"].eq
+    if issubclass(cls, tuple):
+        return "_fields" not in vars(cls)
+    return cls.__bases__ != (object,) or bool(cls.__subclasses__()) or "__init__" not in vars(cls)
 
 
 def is_decorated(cls: type) -> bool:

@@ -515,6 +515,8 @@ class _TypeAnalyser:
     def analyse_record(self, cls: type) -> ty.RecordType:
         if isinstance(known := self._registered_type(cls), ty.RecordType):
             return known
+        if record_classes.has_class_features(cls):
+            self._require_class_features(cls)
         if record_classes.is_plain_class(cls, self.context):
             return self._analyse_plain_class(cls)
         if (fault := _unsupported_member(cls)) is not None:
@@ -558,6 +560,10 @@ class _TypeAnalyser:
             )
         return self._register_type(cls, result)
 
+    def _require_class_features(self, cls: type) -> None:
+        if not self.context.inference.needs_class_features():
+            raise self._unsupported(cls, "")
+
     def _check_post_init(self, cls: Any) -> None:  # noqa: ANN401  # a dataclass
         """Check that a new instance has exactly the declared fields."""
         given = [
@@ -567,9 +573,10 @@ class _TypeAnalyser:
         ]
         initialiser = find_initialiser(cls, "__post_init__", self.context, self.span, given)
         assigned, declared = initialiser.fields if initialiser else (), field_names(cls) or ()
-        for name in declared:
-            if name not in given and name not in assigned:
-                raise self._member_error(cls, name, f"give `{name}` a default")
+        # With `init=False`, a default stays in the class: another state on the Python tier.
+        for name in (x.name for x in fields(cls) if not x.init and x.default_factory is MISSING):
+            if name not in assigned:
+                raise self._member_error(cls, name, f"assign `{name}` in `__post_init__`")
         for name in assigned:
             if name not in declared or record_classes.is_frozen(cls):
                 hint = f"declare `{name}` in the class, with its type and `= field(init=False)`"
@@ -592,6 +599,8 @@ class _TypeAnalyser:
         hints: dict[str, list[object]] = {}
         if (initialiser := find_initialiser(cls, "__init__", self.context, self.span)) is None:
             return self._analyse_mutable_record(cls, hints)
+        if initialiser.has_inlined_calls:
+            self._require_class_features(cls)
         for name, nodes in initialiser.fields.items():
             if not record_classes.is_plain_attribute(cls, name):
                 hint = f"`{name}` is no plain attribute: store it as `_{name.lstrip('_')}`"
