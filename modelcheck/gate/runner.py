@@ -20,9 +20,10 @@ from urllib.parse import quote
 
 from modelcheck.commands.mutate.command import MutateRequest, mutate
 from modelcheck.commands.mutate.report import MutationResult
+from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.crosscheck import rules
 from modelcheck.engines.native.search.memory import MemoryBudget
-from modelcheck.engines.options import EngineOptions, Options, default_workers
+from modelcheck.engines.options import Engine, EngineOptions, Options, default_workers
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.gate import comparison
 from modelcheck.gate.budgeted_search import search_with_budgets
@@ -39,6 +40,7 @@ from modelcheck.host.supervisor import (
     run_in_parallel,
 )
 from modelcheck.ir.module import Module
+from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.loader.import_hooks import precompile_components
 from modelcheck.manifests.errors import IncompleteCheck, UnmetExpectation, ValueMismatch
 from modelcheck.manifests.manifest import NO_RESOURCES, Expectation, Manifest
@@ -65,6 +67,7 @@ from modelcheck.semantics.results.verdict import (
     Limits,
     Reason,
     Result,
+    Statistics,
     relative_to_constraints,
     withdraw,
 )
@@ -85,6 +88,7 @@ _MODEL_LABEL = "mutants"
 _MANY_JOBS: Final = 10
 """With more jobs, compiling every bundled component for the cross-check in advance pays off."""
 
+_MAX_TIER_STATES: Final = 1_000_000  # More take too long without an accelerator.
 _NOT_LIMITS: Final = frozenset({Reason.CONSTRAINT, Reason.CROSS_CHECK})
 
 
@@ -255,6 +259,9 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
         job.spec, unreduced.module, unreduced.result, orbits, job.command, is_partial
     )
     has_same_claims = job.claims is not None and not job.diagnostics
+    if has_same_claims and _has_counts_of_tier(expected, spec, unreduced.result, limits, workers):
+        expected = _with_counts(expected, unreduced.result.statistics)
+        notes.append(f"`{job.spec}` now compiles to fewer states; `mc gate --write` records that")
     if has_same_claims and (unrecorded := comparison.unrecorded_vacuity(expected, actual)):
         key = "vacuous" if expected.untested is None else "untested"  # the latter lists both kinds
         expected = replace(expected, **{key: (*getattr(expected, key), *unrecorded)})
@@ -307,6 +314,31 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     if not lacks_orbits and proof_cutoff is None and actual.vacuity_cutoff is None:
         store_cached_row(job, row, unreduced.spec_hash)
     return row
+
+
+def _with_counts(expected: Expectation, found: Statistics) -> Expectation:
+    return replace(expected, distinct=found.distinct, generated=found.generated, depth=found.depth)
+
+
+def _has_counts_of_tier(
+    expected: Expectation, spec: PreparedSpec, result: Result, limits: Limits, workers: int | None
+) -> bool:
+    """Return whether larger recorded counts are the Python tier's, which may store more orders."""
+    loaded, recorded = spec.loaded, expected.distinct or 0
+    if loaded.reasons or expected.orbits is not None or expected.proved or result.cutoff:
+        return False
+    if result.statistics.distinct < recorded:
+        engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
+        engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
+        options = Options(replace(limits, states=recorded + 1), keep_going=True)
+        reason = OrderDependentList("a dict", span=loaded.module.span)
+        postpone_deadline(limits.seconds or 0)
+        with suppress(SpecError, ConfigError):
+            declared = declare(loaded.file, loaded.module.name, (reason,))
+            tier = replace(spec, loaded=replace(declared, order_dependent_file=loaded.file))
+            counts = search_and_cross_check(tier, options, engines).statistics
+            return _with_counts(expected, counts) == expected
+    return False
 
 
 def _without_unchecked_vacuity(expected: Expectation, result: Result) -> Expectation:

@@ -44,3 +44,33 @@ def test_vacuity_is_a_failure_if_the_states_or_the_claims_have_changed(spec, old
     spec.write_text(COMPILED.replace(old, new))
     assert run(["gate", "."]) == 14
     assert "error[MC323]" in "".join(capsys.readouterr())
+
+
+TABLE = """\
+from modelcheck import Spec, action, require
+class Table(Spec):
+    d: dict[int, int] = {}
+    def keys(self) -> list[int]:
+        return [k for k in self.d]
+    @action
+    def put(self, n: int):
+        require(n in range(3))
+        memoryview(b"")
+        self.d[n] = 1
+        for k in self.keys():
+            self.d[k] = 0
+"""
+
+
+def test_the_larger_counts_of_the_tier_pass_while_they_are_true(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    path, compiled = Path("table.py"), TABLE.replace('memoryview(b"")', "")
+    path.write_text(TABLE)
+    assert run(["gate", ".", "--write", "--yes"]) == 0
+    assert "distinctStates = 16\n" in Path("table.toml").read_text()  # sequences of distinct keys
+    path.write_text(compiled.replace("range(3)", "range(2)"))
+    assert run(["gate", "."]) == 14
+    path.write_text(compiled)
+    assert run(["gate", "."]) == 0
+    assert run(["gate", ".", "--write", "--yes"]) == 0
+    assert "distinctStates = 8\n" in Path("table.toml").read_text()  # sets of keys
