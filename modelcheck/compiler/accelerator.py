@@ -28,14 +28,9 @@ from modelcheck.compiler.pipeline import lower, with_all_claim_bodies
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.rewrites.both_orders import claim_in_both_orders, step_in_both_orders
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
-from modelcheck.compiler.rewrites.nested_dicts import (
-    VIEWS,
-    DictLister,
-    can_list_state,
-    masked_types,
-)
+from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state, masked_types
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
-from modelcheck.compiler.rewrites.ordered_dicts import is_plain_dict, keep_insertion_order
+from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_plain_dict, keep_insertion_order
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Domain, FieldRead, GetOr
 from modelcheck.ir.graph_search import depth_first

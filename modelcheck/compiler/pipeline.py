@@ -351,7 +351,7 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
     if context.loaded.defers_order_checks:
         violations = others
     elif has_association_lists or len(others) < len(violations):
-        module, violations = _refine_order(module, violations)
+        module, violations = _refine_order(module, others, context)
     if has_record_places(with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
     if context.has_monotonic_sorts and not violations:
@@ -399,19 +399,24 @@ def _without_ordered_dicts(module: Typed, context: LoweringContext) -> Typed:
 
 
 def _refine_order(
-    module: Typed, violations: tuple[Diagnostic, ...]
+    module: Typed, others: tuple[Diagnostic, ...], context: LoweringContext
 ) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Check the iteration orders again, more precisely; the other diagnostics stand."""
     from modelcheck.compiler.rewrites.order_refinement import refine_order
 
-    refined = refine_order(module)
-    kept = [violation for violation in violations if not isinstance(violation, ORDER_DIAGNOSTICS)]
-    kept += (
-        check
-        for check in run_checks(with_all_claim_bodies(refined))
-        if isinstance(check, ORDER_DIAGNOSTICS)
-    )
-    return refined, tuple(sorted(kept, key=lambda error: (error.span, error.code)))
+    def check(*, follows_calls: bool) -> tuple[Typed, tuple[Diagnostic, ...]]:
+        refined = refine_order(module, follows_calls=follows_calls)
+        found = run_checks(with_all_claim_bodies(refined))
+        kept = (*others, *(error for error in found if isinstance(error, ORDER_DIAGNOSTICS)))
+        return refined, tuple(sorted(kept, key=lambda error: (error.span, error.code)))
+
+    plain, violations = check(follows_calls=False)
+    has_misspeculated = context.loaded.presumed_integers == frozenset()
+    if len(violations) > len(others) and not has_misspeculated:
+        extended, remaining = check(follows_calls=True)
+        if remaining or context.inference.needs_extensions(Extensions.OBJECTS):
+            return extended, remaining
+    return plain, violations
 
 
 def with_all_claim_bodies(module: Typed) -> Typed:

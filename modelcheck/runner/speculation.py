@@ -5,8 +5,8 @@ not `None` where a type excludes it.  Compiled code leaves any other step to CPy
 may then not fit the types; the interpreter gives up at once.  Either way the tables grow, and when
 they cannot, the spec runs on the Python tier.
 
-It also presumes that no handler of a process catches an implicit exception, and that an object
-stays in its place while a frame refers to it.
+It also presumes that no handler of a process catches an implicit exception, that an object stays
+in its place while a frame refers to it, and that no search of a helper's list meets MC409.
 
 Where a presumption is false, the IR has an evaluation error.  So a proof of `evaluation` justifies
 them all (see `EncodingLimits`), and TLC stops there.
@@ -84,6 +84,10 @@ class Speculation:
                 self._needs_handlers = True
             else:
                 self._integers = _grown(self._integers, error.text)
+        except SpecError as error:
+            if not self._integers or all(found.code != "MC409" for found in error.diagnostics):
+                raise
+            self._integers = frozenset()
         finally:
             IS_SPECULATING.reset(token)
             PRESUMES_COPIES.reset(copies_token)

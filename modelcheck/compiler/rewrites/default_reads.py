@@ -369,7 +369,8 @@ def _check_unobserved(insertions: _Insertions, nodes: Iterable[Node], problem: s
         if not is_expr(node) or isinstance(node, ex.Lookup | ex.Narrow):
             continue
         for operand in filter(is_expr, children(node)):
-            types = nested_types(operand.type) if is_deep else [operand.type]
+            is_sought = isinstance(node, ex.Membership) and operand is node.element
+            types = nested_types(operand.type) if is_deep or is_sought else [operand.type]
             if span := next(
                 filter(None, (insertions.get(erase_bounds(type_)) for type_ in types)), None
             ):

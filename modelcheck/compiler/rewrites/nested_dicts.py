@@ -13,13 +13,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import count
-from typing import Final, TypeVar, cast
+from typing import TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import read_place, steps
 from modelcheck.compiler.lowering.core.builders import as_list, bind
 from modelcheck.compiler.rewrites import association_lists as lists
 from modelcheck.compiler.rewrites.function_map import map_body
-from modelcheck.compiler.rewrites.ordered_dicts import is_fallible_search
+from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_fallible_search
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
@@ -47,7 +47,6 @@ from modelcheck.source.span import Span
 
 _T = TypeVar("_T")
 _Loop = TypeVar("_Loop", st.For, ex.Generator)
-VIEWS: Final = (ex.Keys, ex.MapValues, ex.Items)
 
 
 def _unknown_order(span: Span, what: str, instead: str = "") -> SpecError:

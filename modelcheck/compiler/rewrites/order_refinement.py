@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, TypeAlias, TypeVar, cast
 
@@ -31,18 +31,19 @@ _MAX_LENGTH: Final = 4
 """Longer combinations have too many arrangements."""
 
 
-def refine_order(module: Typed) -> Typed:
+def refine_order(module: Typed, *, follows_calls: bool = True) -> Typed:
     """Return an equivalent module of which the order analysis accepts more."""
-    return refine_function_order(module)(module)
+    return refine_function_order(module, follows_calls=follows_calls)(module)
 
 
-def refine_function_order(module: Typed) -> Callable[[_T], _T]:
+def refine_function_order(module: Typed, *, follows_calls: bool = True) -> Callable[[_T], _T]:
     """Return `refine_order` for any part of `module`, such as a function."""
     fields = fixed_order_fields(module)
 
     def refine(function: st.Function) -> st.Function:
         function = order_views(_use_singleton_guards(function), fields)
-        return map_body(_mark_unordered_lists(function), _permute_symmetric_combinations)
+        function = _mark_unordered_lists(function, follows_calls=follows_calls)
+        return map_body(function, _permute_symmetric_combinations)
 
     return lambda root: map_functions(root, refine)
 
@@ -186,7 +187,9 @@ def _permute_symmetric_combinations(node: Node) -> Node:
                 iterable = _permutations(clause, generators[index + 1 :], [result])
                 clauses[index] = replace(clause, iterable=iterable)
             return replace(node, generators=tuple(clauses))
-        case st.For(targets, unpack, iterable, body) if all(map(_is_repeatable, walk(*body))):
+        case st.For(targets, unpack, iterable, body) if all(
+            _is_repeatable(x, node) for x in walk(*body)
+        ):
             return replace(
                 node, iterable=_permutations(ex.Generator(targets, unpack, iterable, ()), (), body)
             )
@@ -194,11 +197,11 @@ def _permute_symmetric_combinations(node: Node) -> Node:
             return node
 
 
-def _is_repeatable(node: Node) -> bool:
+def _is_repeatable(node: Node, loop: st.For) -> bool:
     match node:
         case st.Assign(st.LocalPlace(name), value):
             # The order analysis reports a read of it in a later iteration, or after the loop.
-            return not uses_any_local(value, {name})
+            return name not in loop.targets and not uses_any_local(value, {name})
         case _:
             return not isinstance(node, st.Assign | st.CallStmt | st.Break | st.For)
 
@@ -366,20 +369,20 @@ def _item(whole: Hashable, index: int) -> Hashable:
 # The mark follows it through results, and into a copy of each helper that it is passed to.
 
 
-def _mark_unordered_lists(function: st.Function, given: Iterable[str] = ()) -> st.Function:
-    """Return `function` with `ordered=False` in the types of such lists, and of those `given`."""
+def _mark_unordered_lists(function: st.Function, *, follows_calls: bool) -> st.Function:
+    """Return `function` with `ordered=False` in the types of such lists."""
     excluded = {parameter.name for parameter in function.parameters}
-    function = _mark(function, set(given))
+    function = _mark(function, set(), follows_calls=follows_calls)
     while names := set(_unordered_locals(function.body, in_unordered_loop=False)) - excluded:
-        function = _mark(function, names)
+        function = _mark(function, names, follows_calls=follows_calls)
         excluded |= names
     results = (node.value for node in walk(*function.body) if isinstance(node, st.Return))
-    if isinstance(function.result, ListType) and any(map(_is_unordered_list, results)):
+    if follows_calls and isinstance(function.result, ListType) and any(map(_is_unordered, results)):
         return replace(function, result=replace(function.result, ordered=False))
     return function
 
 
-def _is_unordered_list(value: Expr | None) -> bool:
+def _is_unordered(value: Expr | None) -> bool:
     return value is not None and isinstance(value.type, ListType) and not has_defined_order(value)
 
 
@@ -390,11 +393,12 @@ def _mark_call(call: ex.Call) -> ex.Call:
         for parameter, argument in zip(callee.parameters, call.arguments, strict=True)
         if isinstance(parameter.type, ListType)
         and parameter.type.ordered
-        and _is_unordered_list(argument)
+        and _is_unordered(argument)
     }
     if marked:
         parameters = tuple(marked.get(parameter.name, parameter) for parameter in callee.parameters)
-        callee = _mark_unordered_lists(replace(callee, parameters=parameters), marked)
+        callee = _mark(replace(callee, parameters=parameters), {*marked}, follows_calls=True)
+        callee = _mark_unordered_lists(callee, follows_calls=True)
     if isinstance(callee.result, ListType) and not callee.result.ordered:
         return replace(call, function=callee, type=callee.result)
     return replace(call, function=callee)
@@ -420,14 +424,14 @@ def _unordered_locals(body: tuple[Stmt, ...], *, in_unordered_loop: bool) -> Ite
                 pass
 
 
-def _mark(function: st.Function, names: set[str]) -> st.Function:
+def _mark(function: st.Function, names: set[str], *, follows_calls: bool) -> st.Function:
     def visit(node: Node) -> Node:
         match node:
             case ex.Local(name, ListType() as type_) | st.LocalPlace(name, ListType() as type_) if (
                 name in names
             ):
                 return replace(node, type=replace(type_, ordered=False))
-            case ex.Call():
+            case ex.Call() if follows_calls:
                 return _mark_call(replace_children(node, visit))
             case _:
                 return replace_children(node, visit)

@@ -24,7 +24,7 @@ from modelcheck.passes.effects import block_effects
 from modelcheck.passes.fallible_searches import fallible_loops
 
 _T = TypeVar("_T")
-_VIEWS: Final = (ex.Keys, ex.MapValues, ex.Items)
+VIEWS: Final = (ex.Keys, ex.MapValues, ex.Items)
 _BUILDERS: Final = (ex.MapLiteral, ex.MapComprehension, ex.Merge, ex.Convert)
 
 
@@ -116,7 +116,7 @@ class _Marker:
         return _marked(source) if self._is_chosen(source) else self.visit(table)
 
     def _without_order(self, iterable: Expr) -> Expr:
-        if isinstance(iterable, _VIEWS):
+        if isinstance(iterable, VIEWS):
             return replace(iterable, operand=self.visit(iterable.operand))
         return self.visit(iterable)
 

@@ -7,8 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from modelcheck.cli.main import run
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.ir.digest import module_digest
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.hunt.driver import run_hunt
@@ -42,6 +44,20 @@ class S(Spec):
     @action
     def use(self):
         {use}
+"""
+_POOL = """\
+class Pool(Component):
+    used: bool
+    def __init__(self, size: int):
+        self.size = size
+        self.used = False
+@dataclass(frozen=True)
+class Pick:
+    @property
+    def first(self):
+        for key in {2: 0, 1: 0}:
+            return key
+PICK = Pick()
 """
 _NEWEST = "for k in self.box.d:;;    self.x = k"
 _BUG = "@invariant;;def claim(self):;;    return self.x != 1 or len(self.box.d) < 3"
@@ -99,6 +115,20 @@ _CASES = {
         "native",
     ),
     "a defaultdict": (_spec(f"self.box.d[self.x] *= 1;;{_NEWEST}", kind="defaultdict"), "native"),
+    "an object that is sought before its defaultdict is read": (
+        _spec(
+            "self.x = int(self.box in self.old and self.box.d[4] == 0)",
+            "old: list[Box] = [Box()]",
+            kind="defaultdict",
+        ),
+        "python",
+    ),
+    "a property that takes an order in a component's argument": (
+        _spec(
+            f"{_NEWEST};;require(self.x < self.pool.size)", "pool: Pool = Pool(PICK.first + 0)"
+        ).replace("def peers", f"{_POOL}def peers"),
+        "python",
+    ),
     "an OrderedDict": (
         _spec(
             "require(1 in self.box.d);;self.box.d.move_to_end(1);;"
@@ -144,6 +174,7 @@ def test_a_spec_has_the_states_and_verdicts_of_the_tier(text: str, expected: str
         "self.log = [twice(self.log)[0]]",
         "self.x = int(twice([]) == self.log)",
         "for p in self.sent():;;    self.log.append(p)",
+        "for a, b in combinations(self.box.d, 2):;;    a = 0;;    require(a != b)",
         "n = 0;;for a, b in combinations(Peer, 2):;;    n += 1;;self.x = n",
         "n = 0;;for a, b in combinations(Peer, 2):;;    m = n;;    n = m + 1;;self.x = n",
     ],
@@ -157,10 +188,35 @@ def test_a_list_whose_order_or_length_would_change_is_not_compiled(use: str) -> 
     assert _prepare(_spec(use, members)).loaded.order_dependent_file is not None
 
 
-def test_the_rewrite_for_the_order_of_a_counter_compiles() -> None:
-    use = "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]"
+def test_a_spec_that_compiles_without_following_lists_keeps_its_released_digest() -> None:
+    path = Path(__file__).parents[2] / "catalogue/specs/first_try/readme_only/bank_locks.py"
+    target = Target(path, None)
+    file, (spec,) = load_target(target, ())
+    module = prepare_spec(target, (), file, spec).loaded.module
+    assert module_digest(module).startswith("34656b16c71cd079")
+
+
+def test_a_search_of_a_helpers_list_may_stop_before_an_error(tmp_path: Path) -> None:
+    text = _spec(
+        "require(0 in self.box.d);;self.x = int(any(2 // (2 - k) for k in self.keys()))",
+        "def keys(self) -> list[int]:;;    return [k for k in self.box.d]",
+    )
+    path = tmp_path / "spec.py"
+    path.write_text(text.replace("range(3))", "range(3) and n <= len(self.box.d))"))
+    assert run(["check", str(path)]) == 0
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]",
+        "votes = dict(self.box.d);;self.x = [*list(votes), 0][0]",
+        "votes = dict(self.box.d);;keys = list(votes);;self.x = keys[0]",
+    ],
+)
+def test_the_rewrite_for_the_order_of_a_dict_compiles(use: str) -> None:
     old, new = "list(votes)", "sorted(votes)"
-    assert any(new in reason.help for reason in _prepare(_spec(use)).loaded.reasons)
+    assert any("`sorted(" in reason.help for reason in _prepare(_spec(use)).loaded.reasons)
     assert not _prepare(_spec(use.replace(old, new))).loaded.reasons
 
 

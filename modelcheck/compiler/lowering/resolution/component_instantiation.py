@@ -400,13 +400,15 @@ def _may_observe_order(argument: ast.expr, scope: Scope) -> bool:
     """Return whether an argument may iterate, which the compiler does in an order of its own."""
     names = {**vars(builtins), **scope.unit.namespace}
     modules = scope.context.loaded.local_modules()
+    attributes = {node.attr for node in ast.walk(argument) if isinstance(node, ast.Attribute)}
     if not isinstance(argument, ast.Name | ast.Constant | ast.Attribute) and any(
-        isinstance(node, ast.FunctionDef) and node.name.endswith("__") and "init__" not in node.name
+        node.name in attributes or (node.name.endswith("__") and "init__" not in node.name)
         for module in modules
         if not is_component_module(module.name)
         for node in ast.walk(module.tree)
+        if isinstance(node, ast.FunctionDef)
     ):
-        return True  # An operator may call that special method.
+        return True  # It may call that property or special method.
     for node in ast.walk(argument):
         match node:
             case ast.Call(ast.Name(name)) if any(names.get(name) is f for f in _IGNORING_ORDER):
