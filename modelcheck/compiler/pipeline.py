@@ -341,7 +341,8 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved
             violations = check(with_all_claim_bodies(module))
-    if _has_aliases(violations) and context.inference.extensions >= Extensions.OBJECTS:
+    held = [violation for violation in violations if isinstance(violation, ALIAS_DIAGNOSTICS)]
+    if held and context.inference.extensions >= Extensions.OBJECTS:
         module, violations = _with_keyed_frames(original, context, check) or (module, violations)
         violations = with_saved_locals(violations, module)
     others = tuple(error for error in violations if not isinstance(error, ORDER_DIAGNOSTICS))
@@ -352,6 +353,8 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
         violations = others
     elif has_association_lists or len(others) < len(violations):
         module, violations = _refine_order(module, others, context)
+        if held and violations and not others:  # They prevent an accelerator.
+            violations = (*violations, *with_saved_locals(tuple(held), original))
     if has_record_places(with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
     if context.has_monotonic_sorts and not violations:

@@ -58,6 +58,7 @@ _RELY_ON_DECLARED_TYPES: Final = (
     typing.UnknownAttribute,
     UnknownMethod,
 )
+_IDENTITY_HINT: Final = "for a native search, compare the keys of objects instead of using `is`"
 _MAX_LINES_LISTED: Final = 5
 _NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
 _VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
@@ -135,6 +136,12 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
         else:
             if not errors:
                 is_only_order = all(isinstance(limit, ORDER_DIAGNOSTICS) for limit in limits)
+                tier = declared.description
+                if is_only_order and tier is not None and tier.observations.compares_identities:
+                    *earlier, last = declared.reasons
+                    if isinstance(last, OrderDependentList) and not last.instead:
+                        last = replace(last, instead=_IDENTITY_HINT)
+                    declared = replace(declared, reasons=(*earlier, last))
                 return replace(declared, order_dependent_file=file if is_only_order else None)
     raise SpecError(*_with_imports(errors, file))
 

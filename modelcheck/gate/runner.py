@@ -15,7 +15,7 @@ from functools import partial
 from importlib import import_module
 from math import inf
 from pathlib import Path
-from typing import Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 from urllib.parse import quote
 
 from modelcheck.commands.mutate.command import MutateRequest, mutate
@@ -264,7 +264,8 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
         notes.append(f"`{job.spec}` now compiles to fewer states; `mc gate --write` records that")
     if has_same_claims and (unrecorded := comparison.unrecorded_vacuity(expected, actual)):
         key = "vacuous" if expected.untested is None else "untested"  # the latter lists both kinds
-        expected = replace(expected, **{key: (*getattr(expected, key), *unrecorded)})
+        changes: dict[str, Any] = {key: (*getattr(expected, key), *unrecorded)}
+        expected = replace(expected, **changes)
         notes.append(
             f"in `{job.spec}`, nothing exercises {quote_names(unrecorded)}, which only a compiled "
             "spec reveals; `mc gate --write` records that"
@@ -284,9 +285,8 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
         )
         stopped = stopped or proof_cutoff
     code = ExitCode.UNREACHED if diagnostics else ExitCode.HOLDS
-    kind = comparison.result_kind(unreduced.result).value
-    if is_partial and not unreduced.result.violated:
-        kind = "no violation found"
+    is_open = is_partial and not unreduced.result.violated
+    kind = "no violation found" if is_open else comparison.result_kind(unreduced.result).value
     row = GateRow(
         spec=job.spec,
         model=job.model,
@@ -325,9 +325,8 @@ def _has_counts_of_tier(
 ) -> bool:
     """Return whether larger recorded counts are the Python tier's, which may store more orders."""
     loaded, recorded = spec.loaded, expected.distinct or 0
-    if loaded.reasons or expected.orbits is not None or expected.proved or result.cutoff:
-        return False
-    if result.statistics.distinct < recorded:
+    may_be_of_tier = expected.orbits is None and not expected.proved and not loaded.reasons
+    if may_be_of_tier and result.cutoff is None and result.statistics.distinct < recorded:
         engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
         engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
         options = Options(replace(limits, states=recorded + 1), keep_going=True)

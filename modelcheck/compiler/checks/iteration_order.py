@@ -183,10 +183,11 @@ def _order_dependence(iterable: Expr, span: Span) -> checks.OrderDependentList:
         # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
         case ty.SetType(key) if not unorderable_component(key):
             hint = "write `sorted(...)` around the set"
-        case ty.MapType(key) | ty.BagType(key) if name and not unorderable_component(key):
+        # No accelerator keeps the order of these.
+        case ty.MapType(key, frozen=True) | ty.BagType(key) if name and not unorderable_component(
+            key
+        ):
             hint = f"if any fixed order will do, take the keys from `sorted({name})`"
-        case ty.ListType(item) if name and not unorderable_component(item):
-            hint = "if any fixed order will do, write `sorted(...)` around that dict or set"
         case _:
             pass
     return checks.OrderDependentList(_describe_iterable(source), hint, span=span)

@@ -371,7 +371,5 @@ def _check_unobserved(insertions: _Insertions, nodes: Iterable[Node], problem: s
         for operand in filter(is_expr, children(node)):
             is_sought = isinstance(node, ex.Membership) and operand is node.element
             types = nested_types(operand.type) if is_deep or is_sought else [operand.type]
-            if span := next(
-                filter(None, (insertions.get(erase_bounds(type_)) for type_ in types)), None
-            ):
+            if span := next(filter(None, map(insertions.get, map(erase_bounds, types))), None):
                 raise SpecError(DefaultInsertion(problem, span=span))

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.ir.digest import module_digest
@@ -15,6 +16,7 @@ from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.hunt.driver import run_hunt
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
+from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.semantics.results.verdict import Limits
 
 _TEMPLATE = """\
@@ -206,17 +208,34 @@ def test_a_search_of_a_helpers_list_may_stop_before_an_error(tmp_path: Path) -> 
     assert run(["check", str(path)]) == 0
 
 
-@pytest.mark.parametrize(
-    "use",
-    [
-        "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]",
-        "votes = dict(self.box.d);;self.x = [*list(votes), 0][0]",
-        "votes = dict(self.box.d);;keys = list(votes);;self.x = keys[0]",
-    ],
-)
-def test_the_rewrite_for_the_order_of_a_dict_compiles(use: str) -> None:
+def test_the_rewrite_for_an_identity_beside_tuples_is_accelerated() -> None:
+    text = _spec(
+        f"{_NEWEST};;a = self.boxes[0];;b = self.boxes[self.x % 2];;require(a is b)",
+        "boxes: list[Box] = [Box(), Box()];;pair: tuple[int, int] = (0, 0)",
+    ).replace("in self.box.d:", "in list(self.box.d)[:1]:")
+    spec = _prepare(text).loaded
+    assert compile_accelerator(spec) is None
+    assert any("`is`" in reason.help for reason in spec.reasons)
+    assert compile_accelerator(_prepare(text.replace("a is b", "self.x % 2 == 0")).loaded)
+
+
+def test_a_held_object_is_named_if_it_prevents_the_acceleration() -> None:
+    process = (
+        "@process(range(1));;def run(self, me: int):;;    box = self.boxes[self.x % 2];;"
+        "    yield;;    box.d[0] = 1"
+    )
+    text = _spec(_NEWEST, f"boxes: list[Box] = [Box(), Box()];;{process}")
+    target = Target(Path("spec.py"), "S", text=text)
+    file, (spec,) = load_target(target, ())
+    file = replace(file, presumed_integers=FIRST_INTEGERS)
+    reasons = prepare_spec(target, (), file, spec).loaded.reasons
+    assert any("`box`" in reason.message for reason in reasons)
+
+
+def test_the_rewrite_for_the_order_of_a_counter_compiles() -> None:
+    use = "votes = Counter(self.box.d.values());;self.x = [*list(votes), 0][0]"
     old, new = "list(votes)", "sorted(votes)"
-    assert any("`sorted(" in reason.help for reason in _prepare(_spec(use)).loaded.reasons)
+    assert any(new in reason.help for reason in _prepare(_spec(use)).loaded.reasons)
     assert not _prepare(_spec(use.replace(old, new))).loaded.reasons
 
 
