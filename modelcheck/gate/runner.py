@@ -60,8 +60,7 @@ from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import Speculation, check_presumptions
-from modelcheck.semantics.interpreter.environment import Misspeculation
+from modelcheck.runner.speculation import Speculation, check_presumptions, with_presumed_copies
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
@@ -261,7 +260,7 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     has_same_claims = job.claims is not None and not job.diagnostics
     if has_same_claims and _has_counts_of_tier(expected, spec, unreduced.result, limits, workers):
         expected = _with_counts(expected, unreduced.result.statistics)
-        notes.append(f"`{job.spec}` now compiles to fewer states; `mc gate --write` records that")
+        notes.append(f"`{job.spec}` now compiles to other counts; `mc gate --write` records them")
     if has_same_claims and (unrecorded := comparison.unrecorded_vacuity(expected, actual)):
         key = "vacuous" if expected.untested is None else "untested"  # the latter lists both kinds
         changes: dict[str, Any] = {key: (*getattr(expected, key), *unrecorded)}
@@ -323,20 +322,29 @@ def _with_counts(expected: Expectation, found: Statistics) -> Expectation:
 def _has_counts_of_tier(
     expected: Expectation, spec: PreparedSpec, result: Result, limits: Limits, workers: int | None
 ) -> bool:
-    """Return whether larger recorded counts are the Python tier's, which may store more orders."""
+    """Return whether the recorded counts differ only because they are the Python tier's.
+
+    It may store more orders and more sharing.  It may also merge equal objects that frames hold,
+    which their keys tell apart.
+    """
     loaded, recorded = spec.loaded, expected.distinct or 0
     may_be_of_tier = expected.orbits is None and not expected.proved and not loaded.reasons
-    if may_be_of_tier and result.cutoff is None and result.statistics.distinct < recorded:
+    found = result.statistics.distinct
+    may_explain = found < recorded or (0 < recorded < found and saves_references(loaded.module))
+    if may_be_of_tier and result.cutoff is None and may_explain:
         engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
         engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
         options = Options(replace(limits, states=recorded + 1), keep_going=True)
         reason = OrderDependentList("a dict", span=loaded.module.span)
-        postpone_deadline(limits.seconds or 0)
-        with suppress(SpecError, ConfigError):
+
+        def count() -> Statistics:  # A declaration caches its runtime, so each attempt needs one.
             declared = declare(loaded.file, loaded.module.name, (reason,))
             tier = replace(spec, loaded=replace(declared, order_dependent_file=loaded.file))
-            counts = search_and_cross_check(tier, options, engines).statistics
-            return _with_counts(expected, counts) == expected
+            return search_and_cross_check(tier, options, engines).statistics
+
+        postpone_deadline(limits.seconds or 0)
+        with suppress(SpecError, ConfigError):
+            return _with_counts(expected, with_presumed_copies(count)) == expected
     return False
 
 
@@ -368,12 +376,6 @@ def _search_speculatively(
     while True:
         with speculation.attempt(context) as presumed:
             searched = _search_with_and_without_symmetry(job, workers, settled, presumed)
-            # Keys tell equal objects apart.  The Python tier, which may have written the manifest,
-            # does so only once a held object is mutated.
-            expected, found = job.expected, searched.unreduced.result.statistics.distinct
-            has_more = expected.orbits is None and found > (expected.distinct or found)
-            if has_more and not expected.proved and saves_references(searched.spec.loaded.module):
-                raise Misspeculation
             break
     yield searched
 

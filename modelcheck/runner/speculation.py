@@ -109,6 +109,18 @@ def with_presumptions(file: LoadedFile, work: Callable[[LoadedFile], _T]) -> _T:
             integers = _grown(integers, error.text)
 
 
+def with_presumed_copies(search: Callable[[], _T]) -> _T:
+    """Run `search` on the Python tier as `Speculation` does: record sharing only if it matters."""
+    token = PRESUMES_COPIES.set(True)
+    try:
+        with suppress(HeldReference):
+            return search()
+        PRESUMES_COPIES.set(False)
+        return search()
+    finally:
+        PRESUMES_COPIES.reset(token)
+
+
 def prepare_compiled(
     target: Target, overrides: RawParameters, file: LoadedFile, spec: SpecClass, what: str
 ) -> PreparedSpec:

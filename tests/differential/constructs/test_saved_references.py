@@ -224,11 +224,24 @@ def test_a_check_has_the_states_of_the_python_tier_and_its_trace_replays(
     assert run(["replay", str(spec), str(report)]) == 0
 
 
-def test_a_manifest_passes_in_which_the_python_tier_has_merged_equal_objects(tmp_path, monkeypatch):
-    body = 'require(self.is_changed)\nx = self.table[oneof([0, 1])]\nyield "use"\nself.main.n = x.n'
-    text = spec_text(body, "self.table[0].n = self.table[1].n = 1")
+@pytest.mark.parametrize(
+    ("body", "change"),
+    [
+        (
+            'require(self.is_changed)\nx = self.table[oneof([0, 1])]\nyield "a"\nself.main.n = x.n',
+            "self.table[0].n = self.table[1].n = 1",
+        ),
+        (OWN + USE, "self.spare = self.row[oneof([0, 1])]"),
+    ],
+    ids=["the tier merges equal objects", "the tier stores harmless sharing"],
+)
+def test_a_manifest_with_the_other_counts_of_the_python_tier_passes_with_a_note(
+    body, change, tmp_path, monkeypatch, capsys
+):
+    text = spec_text(body, change)
     (spec := tmp_path / "spec.py").write_text(PRELUDE + text, "utf-8")
     with monkeypatch.context() as patch:
         patch.setattr("modelcheck.compiler.pipeline._with_keyed_frames", lambda *_: None)
         assert run(["gate", "--write", "--yes", str(spec)]) == 0
-    assert run(["gate", str(spec)]) == 0
+    assert run(["gate", "--fresh", str(spec)]) == 0
+    assert "now compiles" in "".join(capsys.readouterr())
