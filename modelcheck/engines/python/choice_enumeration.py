@@ -192,12 +192,17 @@ class InstanceFactory:
     def unchecked_values(self, instance: PyObject) -> State | None:
         """Return an instance's fields without checking bounds; `None` if one is not a value."""
         try:
-            return tuple(
+            if self._swizzler is not None:
+                self._swizzler.convert(instance, to_objects=False)
+            values = tuple(
                 to_declared_value(attrgetter(field.name)(instance), field.type)
                 for field in self._fields
             )
         except (AttributeError, TypeError):
             return None
+        if self._swizzler is not None:
+            self._swizzler.convert(instance, to_objects=True)
+        return values
 
 
 class _Predicates(Protocol):
