@@ -156,7 +156,7 @@ def test_a_long_log_of_a_spec_that_is_not_compiled_gets_the_cause_and_the_fix(mo
     request([SEND_X, READ_X], spec=spec)
     assert run(["conform", "spec.py", "a.jsonl"]) == 0
     note = capsys.readouterr().err
-    assert all(each in note for each in ("note: ", "spec.py:23", "`getattr`", "`self.field`"))
+    assert all(each in note for each in ("note: ", "spec.py:23", "`getattr`", "`match str(m)"))
     assert "spec.py:23" in check([SEND_X, READ_X], spec=spec, limits=Limits(states=1)).notes[1]
     assert not check([SEND_X], spec=spec).notes
     assert not check([SEND_X, READ_X]).notes
