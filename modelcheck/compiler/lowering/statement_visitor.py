@@ -51,7 +51,8 @@ from modelcheck.ir.types import BOOL, NEVER, IterableType
 from modelcheck.lang import fail, require
 from modelcheck.lang.processes import expect_method
 from modelcheck.loader.errors import expressions
-from modelcheck.loader.errors.typing import TypeMismatch
+from modelcheck.loader.errors.typing import TypeMismatch, VoidResultUsed
+from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.effects import may_recurse
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import is_generated, is_in_source_order
@@ -132,6 +133,17 @@ def lower_statement(node: ast.stmt, scope: Scope) -> Block:
             statements = hoist(node, request.node, scope)
         if statements is None:
             raise
+    except LoweringError as error:
+        match node, error.diagnostic:
+            case ast.Return(ast.Call() as call), VoidResultUsed(span=span, is_mistake=False) if (
+                span == scope.span(call)
+                and scope.function_kind is FunctionKind.HELPER
+                and scope.context.inference.needs_extensions(Extensions.OBJECTS)
+            ):
+                parts: list[ast.stmt] = [ast.Expr(call), ast.Return(ast.Constant(None))]
+                statements = [located(part, node) for part in parts]
+            case _:
+                raise
     # Undo the flow facts of the abandoned attempt.
     scope.narrowed, scope.assigned = narrowed, assigned
     return lower_block(statements, scope)

@@ -41,6 +41,10 @@ class Peer:
     def entries(self): return self.log
     @property
     def snapshot(self): return list(self.log)
+    def add(self, k) -> None: self.log.append(k)
+    def handle(self, k) -> int | None:
+        if k: return self.add(k)
+        return 1
 def make(cls, n): return cls(n)
 def message(kind, **body): return {"type": kind, **body}
 def fresh(k) -> tuple[int, list[int]]: return (k, [k]) if k else (2, [])
@@ -68,6 +72,7 @@ COMPILED = {
     "self.last = sum(p.log)",
     "property": "self.peer.entries.append(k)",
     "property that copies": "self.peer.snapshot.append(k)",
+    "returned None": "self.last = self.peer.handle(k) or 0",
     "never None": "self.last = 5 if self.last is None else k",
     "class name": "m = Ping(0) if k else Pong(0); self.last = k + (type(m).__name__ == 'Ping')",
     "keywords": "m = message('a', n=k, ok=True); self.last = m['n'] + (m['type'] == 'a')",
@@ -141,6 +146,40 @@ def test_a_list_that_a_tuple_shares_is_compiled_correctly_or_not_at_all(body):
     except SpecError as error:
         notes = error.diagnostics
     assert not any(note.rejects for note in notes)
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "int(str(k))",
+        "int({1: k}.items() <= {1: 1}.items())",
+        "max([Cell(Row(k))], key=operator.attrgetter('row.n')).row.n",
+        "len(copy.deepcopy([k] if k else None) or [])",
+        "len('%d-%d' % (k, k))",
+        "int(self.peer is self.peer)",
+        "Outer().n",
+        "Outer.Inner(k).n",
+    ],
+)
+def test_a_mistake_that_only_a_small_form_reveals_does_not_reject_the_spec(value):
+    module = (
+        "def odd(x): return 1 if x == 'a' else x\n"
+        "class Row(NamedTuple): n: int\n"
+        "class Cell(NamedTuple): row: Row\n"
+        "class Outer:\n"
+        "    FIRST = 1\n"
+        "    class Inner(NamedTuple): n: int\n"
+        "    def __init__(self): self.n = self.FIRST"
+    )
+    with pytest.raises(SpecError) as raised:
+        lowered(spec_text(f"self.last = odd({value})", module))
+    assert not any(note.rejects for note in raised.value.diagnostics)
+
+
+def test_the_items_of_dicts_with_different_types_are_compared_by_the_python_tier():
+    with pytest.raises(SpecError) as raised:
+        lowered(spec_text("self.last = int({1: True}.items() <= {1: k}.items())"))
+    assert not any(note.rejects for note in raised.value.diagnostics)
 
 
 def test_a_new_type_is_no_class_to_test_for():

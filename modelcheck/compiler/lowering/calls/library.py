@@ -24,6 +24,7 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Return
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import erase_bounds
 from modelcheck.ir.types import Type
 from modelcheck.loader.syntax.traversal import located
@@ -92,7 +93,8 @@ def lower_copy(node: ast.Call, scope: Scope, *, is_deep: bool) -> Expr:
     span, type_ = value.span, erase_bounds(value.type)
     original = ex.Local("original", type_, span=span)
     copied = None if has_hooks else _copy(original, 0, is_deep=is_deep)
-    if copied is None:
+    has_cases = copied is not None and any(isinstance(x, ex.IsInstance) for x in walk(copied))
+    if copied is None or (has_cases and not scope.context.inference.needs_extensions()):
         limit = "no `__copy__` or similar hook" if has_hooks else "objects only in plain dicts"
         remark = f"{usage}, and {limit}; else copy `{ast.unparse(operand)}` part by part"
         raise arguments.signature_error(node, scope, remark)

@@ -334,7 +334,8 @@ def _build_identity_test(
         return _build_comparison(left, _IDENTITY_AS_EQUALITY[type(op)], right, node, scope)
     members = {member for side in (left, right) for member in union_members(side.type)} - {ty.NONE}
     if not _is_none(right):
-        if all(isinstance(x, ty.RecordType) and _has_identity(x, scope) for x in members):
+        are_objects = all(isinstance(x, ty.RecordType) and _has_identity(x, scope) for x in members)
+        if are_objects and scope.context.inference.needs_class_features():
             test = builders.identity_test(left, right, None, span)
             return test if isinstance(op, ast.Is) else ex.Not(test, span=span)
         is_valid = any(_keeps_identity(side.type, scope) for side in (left, right))
@@ -586,15 +587,19 @@ def _as_method_call(node: ast.Compare, scope: Scope) -> ast.expr | None:
 def _items_as_sets(node: ast.Compare, scope: Scope) -> ast.Compare:
     """Return `{*a.items()} <= {*b.items()}` for `a.items() <= b.items()`; else `node`."""
     sets: list[ast.expr] = []
+    entries: set[tuple[Type, Type]] = set()
     for side in (node.left, *node.comparators):
         match side, node.ops:
             case ast.Call(ast.Attribute(owner, "items")), [op] if type(op) in ORDERING_METHODS:
                 table = dispatch.lower_expr(owner, scope).type
                 if not isinstance(table, ty.MapType) or is_mutable_inside(table.value):
                     return node
+                entries.add((erase_bounds(table.key), erase_bounds(table.value)))
                 sets.append(ast.Set([ast.Starred(side, ast.Load())]))
             case _:
                 return node
+    if len(entries) > 1 or not scope.context.inference.needs_extensions():
+        return node
     return located(ast.Compare(sets[0], node.ops, sets[1:]), node)
 
 

@@ -131,7 +131,8 @@ def lower_string_operator(
         are_strings = is_string(left) and is_string(right)
         parts = [enum_value(left), enum_value(right)]
         return _concatenate(parts, scope, span) if are_strings else None
-    if isinstance(op, ast.Mod) and is_fixed_tuple(right.type) and (items := tuple_items(right)):
+    items = tuple_items(right) if isinstance(op, ast.Mod) and is_fixed_tuple(right.type) else None
+    if items and scope.context.inference.needs_extensions():
         table = tabulate_string(_interpolate, [left, *items], scope, span)
     elif isinstance(op, ast.Mod):
         table = tabulate_string(operator.mod, [left, right], scope, span)

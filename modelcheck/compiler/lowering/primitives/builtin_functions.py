@@ -106,7 +106,8 @@ def _lower_int_call(node: ast.Call, scope: Scope, _expected: Type | None) -> Exp
         call = method_rewrites.method_call(node, operands[0], "__int__")
         return dispatch.lower_as(call, scope, ty.INT)
     value, span = enum_value(dispatch.lower_expr(operands[0], scope, ty.INT)), scope.span(node)
-    if isinstance(value.type, ty.StrType) or ty.is_text(value.type):
+    is_string = isinstance(value.type, ty.StrType) or ty.is_text(value.type)
+    if is_string and scope.context.inference.needs_extensions():
         return or_reject(tabulate(int, [value], ty.INT, scope, span), "`int(...)`", span)
     return dispatch.check_type(as_int(value), ty.INT)
 

@@ -77,7 +77,8 @@ def find_initialiser(
         if member not in certain:
             _, value = find_member(member, cls.__mro__) or (None, None)
             is_static = isinstance(value, (staticmethod, classmethod))
-            if not (is_static or has_class_constant(cls, member, context)):
+            is_of_class = is_static or has_class_constant(cls, member, context)
+            if not (is_of_class and context.inference.needs_class_features()):
                 hint = f"`{name}` uses `{own}.{member}`: write out what that returns"
                 raise inliner.error(node, hint)
             bind_class(node, cls)

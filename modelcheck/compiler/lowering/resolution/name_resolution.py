@@ -329,7 +329,8 @@ def _receiver_class(node: ast.expr, scope: Scope) -> type | None:
 def _inner_class(owner: object, name: str, scope: Scope) -> object:
     """Return the class that is nested in the class `owner`, or is its constant; else `MISSING`."""
     value = getattr(owner, name) if has_class_constant(owner, name, scope.context) else None
-    return value if isinstance(value, type) else MISSING
+    is_compiled = isinstance(value, type) and scope.context.inference.needs_class_features()
+    return value if is_compiled else MISSING
 
 
 def resolve_class_type(node: ast.expr, scope: Scope) -> Type:
