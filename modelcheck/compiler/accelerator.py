@@ -24,6 +24,7 @@ from modelcheck.compiler.checks.iteration_order import check_order_independence
 from modelcheck.compiler.checks.loop_commutativity import find_symmetry_breaks
 from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.pipeline import lower, with_all_claim_bodies
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.rewrites.both_orders import claim_in_both_orders, step_in_both_orders
@@ -57,8 +58,9 @@ def compile_accelerator(spec: LoadedSpec) -> LoadedSpec | None:
         return None
     if description.has_reordered_constants or description.observations.inspecting_classes:
         return None
+    file = replace(file, defers_order_checks=True)
     try:
-        lowered = lower(replace(file, defers_order_checks=True), spec.module.name)
+        lowered = lower(file, spec.module.name, extensions=Extensions(spec.first_extensions))
     except SpecError:
         return None
     lowered = with_processes(with_histories(lowered))

@@ -74,6 +74,12 @@ class _PartlyLoweredError(SpecError):
     later: Callable[[], list[Diagnostic]]
 
 
+class StaticCheckError(SpecError):
+    """A failure in which no attempt below these `extensions` got as far as the static checks."""
+
+    extensions: Extensions
+
+
 def lower(
     loaded: LoadedFile,
     name: str,
@@ -81,17 +87,20 @@ def lower(
     is_refined: bool = False,
     field_types: Mapping[str, Type] | None = None,
     compiles_class_features: bool = True,
+    extensions: Extensions = Extensions.NONE,
 ) -> LoadedSpec:
     """Lower the spec class `name` of a loaded file to typed IR, without running any method.
 
     With `is_refined`, the class is another spec's abstract spec, and its own refinements are
-    skipped.  `field_types` replaces the declared types of some fields.
+    skipped.  `field_types` replaces the declared types of some fields.  The attempts start with
+    `extensions`.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     attempts: list[tuple[SpecError, SpecError]] = []
     plain_attempts = attempts
     shapes: DictShapes | None = find_dict_shapes(loaded)
-    compiles_undeclared, extensions, wanted = True, Extensions.NONE, set[Extensions]()
+    compiles_undeclared, wanted, useless = True, set[Extensions](), set[Extensions]()
+    checked: list[Extensions] = []
     has_class_features = False
     while shapes is not None:
         inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
@@ -105,9 +114,14 @@ def lower(
                 compiles_undeclared = False  # the Python tier has fewer rules for components
                 continue
             attempts.append((_as_notes(error) if shapes.classes else error, error))
+            if not isinstance(error, _PartlyLoweredError):
+                checked.append(extensions)
+            if any(diagnostic in inference.user_tries for diagnostic in error.diagnostics):
+                useless = {level for level in Extensions if level < Extensions.OBJECTS}
         has_class_features |= inference.has_class_features
         shapes = shapes.next_attempt(inference.record_fields)
         wanted = {level for level in wanted | inference.wanted_extensions if level > extensions}
+        wanted -= useless
         if shapes is None and wanted:
             shapes, extensions = find_dict_shapes(loaded), min(wanted)
             attempts = []
@@ -124,6 +138,9 @@ def lower(
             lower(loaded, name, is_refined=is_refined, compiles_class_features=False)
         except SpecError as plain:
             best = _as_notes(best, unless=_mistakes([(plain, plain)]))
+    if checked and checked[0] >= Extensions.OBJECTS:
+        best = StaticCheckError(*best.diagnostics)
+        best.extensions = checked[0]
     raise best
 
 

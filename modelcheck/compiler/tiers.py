@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS
-from modelcheck.compiler.pipeline import LoadedSpec, lower
+from modelcheck.compiler.pipeline import LoadedSpec, StaticCheckError, lower
 from modelcheck.compiler.processes import with_written_names, with_written_queries
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.processes import processes_of
@@ -85,10 +85,13 @@ def _may_catch(file: LoadedFile) -> bool:
 
 
 def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
+    first_extensions = 0
     try:
         return lower(file, name)
     except SpecError as error:
         diagnostics = [*error.diagnostics]
+        if isinstance(error, StaticCheckError):
+            first_extensions = error.extensions
     except (ConfigError, MemoryError):
         raise
     except RecursionError:
@@ -142,6 +145,7 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
                     if isinstance(last, OrderDependentList) and not last.instead:
                         last = replace(last, instead=_IDENTITY_HINT)
                     declared = replace(declared, reasons=(*earlier, last))
+                declared = replace(declared, first_extensions=first_extensions)
                 return replace(declared, order_dependent_file=file if is_only_order else None)
     raise SpecError(*_with_imports(errors, file))
 

@@ -69,6 +69,8 @@ def evaluated_annotations(
     else:
         namespace = module.namespace if module else loaded.external_namespace(owner.__module__)
     annotations = raw_annotations(owner).items()
+    if not annotations:
+        return {}  # without the cost of a scope
     if isinstance(owner, type):
         return {
             name: evaluate_annotation(raw, annotation_scope(owner, name, namespace))

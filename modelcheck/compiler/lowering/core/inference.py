@@ -251,6 +251,8 @@ class Inference:
     has_class_features: bool = False
     extensions: Extensions = Extensions.NONE
     wanted_extensions: set[Extensions] = field(default_factory=set[Extensions])
+    user_tries: list[Diagnostic] = field(default_factory=list[Diagnostic])
+    """The errors for `try` statements that no level below `OBJECTS` lowers, whatever the types."""
     is_speculative: bool = False
     """Whether the code presumes something that CPython does not; see `runner.speculation`."""
     unsettled: Diagnostic | None = None

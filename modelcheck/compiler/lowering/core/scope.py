@@ -246,7 +246,7 @@ class Scope:
 def assigned_names(node: ast.AST) -> list[str]:
     """Return the names that a statement binds, including in nested statements."""
     names: list[str] = []
-    for child in ast.walk(node):
+    for child in walk(node):
         match child:
             case ast.Name(id=name, ctx=ast.Store()) | ast.MatchAs(name=str(name)):
                 names.append(name)

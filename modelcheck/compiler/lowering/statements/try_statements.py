@@ -56,7 +56,8 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
     is_omitted = is_generated(node) and _may_omit_user_handlers(scope)
     if all(caught.values()) and not node.finalbody and not is_omitted:
         if not scope.context.inference.needs_extensions(Extensions.OBJECTS):
-            raise LoweringError(TryStatement(span=scope.span(node)))
+            scope.context.inference.user_tries.append(error := TryStatement(span=scope.span(node)))
+            raise LoweringError(error)
         return scope.context.visitors.user_try(node, caught, scope)
     if is_generated(node):
         return _lower_generated_try(node, scope)
