@@ -59,6 +59,7 @@ _RELY_ON_DECLARED_TYPES: Final = (
     UnknownMethod,
 )
 _IDENTITY_HINT: Final = "for a native search, compare the keys of objects instead of using `is`"
+_CONSTANT_HINT: Final = "for a native search, use `sorted(...)` where a constant iterates a set"
 _MAX_LINES_LISTED: Final = 5
 _NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
 _VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
@@ -140,10 +141,11 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
             if not errors:
                 is_only_order = all(isinstance(limit, ORDER_DIAGNOSTICS) for limit in limits)
                 tier = declared.description
-                if is_only_order and tier is not None and tier.observations.compares_identities:
+                uses_is = tier is not None and tier.observations.compares_identities
+                if is_only_order and tier is not None and (uses_is or tier.has_reordered_constants):
                     *earlier, last = declared.reasons
                     if isinstance(last, OrderDependentList) and not last.instead:
-                        last = replace(last, instead=_IDENTITY_HINT)
+                        last = replace(last, instead=_IDENTITY_HINT if uses_is else _CONSTANT_HINT)
                     declared = replace(declared, reasons=(*earlier, last))
                 declared = replace(declared, first_extensions=first_extensions)
                 return replace(declared, order_dependent_file=file if is_only_order else None)

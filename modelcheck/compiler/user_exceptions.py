@@ -74,7 +74,8 @@ def lower_user_try(
             scope.declare(place.name, place.type)
             parts[place.name.split(".")[1]] = ast.copy_location(ast.Name(place.name), handler)
         stores = bind_exception(name, parts if name else {}, scope)
-        scope.reraise = () if ast.Try in map(type, ast.walk(handler)) else raising[-1:]
+        has_handlers = any(isinstance(part, ast.Try | ast.With) for part in ast.walk(handler))
+        scope.reraise = () if has_handlers else raising[-1:]
         block, is_live = dispatch.lower_block(handler.body, scope)
         scope.reraise = ()
         bind_exception(name, {}, scope)

@@ -195,6 +195,13 @@ def _lower_without_hoisting(node: ast.stmt, scope: Scope) -> Block:
             return lower_match(node, scope)
         case ast.Try():
             return lower_try(node, scope)
+        case ast.With([ast.withitem(ast.Call(callee, [_, *_] as classes, []), None)], body) if (
+            lookup_qualified(callee, scope) is suppress
+            and not is_generated(node)
+            and scope.context.inference.needs_extensions(Extensions.OBJECTS)
+        ):
+            handler = ast.ExceptHandler(ast.Tuple(classes, ast.Load()), None, [ast.Pass()])
+            return lower_try(located(ast.Try(body, [handler], [], []), node), scope)
         case ast.Assert():
             return _lower_assert(node, scope)
         case ast.Raise():

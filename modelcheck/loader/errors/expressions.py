@@ -33,13 +33,15 @@ class StringValue(NotCompilable):
     operation: str
 
 
-class UnsupportedLiteral(NotCompilable):
+class UnsupportedLiteral(Rewritable):
     """A literal of an unsupported type."""
 
     code = "MC135"
     message_template = "cannot compile the literal `{text}`"
+    help_template = "{instead}"
 
     text: str
+    instead: str = ""
 
 
 class UnsupportedOperator(Rewritable):

@@ -141,9 +141,10 @@ class NotIterable(Rewritable):
 
     code = "MC213"
     message_template = "cannot iterate over {type}"
-    help_template = "iterate over a collection, a sort or `range(...)`"
+    help_template = "{instead}"
 
     type: str
+    instead: str = "iterate over a collection, a sort or `range(...)`"
 
 
 class NotACondition(Rewritable):

@@ -12,8 +12,10 @@ from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.python_tier import PRELUDE, check, violations
 
+from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.pipeline import lower
+from modelcheck.compiler.tiers import select_tier
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.source.diagnostic import SpecError
@@ -50,6 +52,13 @@ def message(kind, **body): return {"type": kind, **body}
 def fresh(k) -> tuple[int, list[int]]: return (k, [k]) if k else (2, [])
 def shared(k, items): return k, items
 def size(k, items): return k + len(items)
+from contextlib import suppress
+class Stale(Exception): ...
+def accept(k):
+    if k == 1: raise Stale
+    return k
+def first(*names): return names[0]
+COSTS = {"web": 2, "api": 0, "db": 1}
 MODULE
 class S(Spec):
     peer: Peer = Peer([])
@@ -63,6 +72,9 @@ class S(Spec):
         self.steps += 1
 """
 COMPILED = {
+    "suppress": "with suppress(Stale): self.last = accept(k); self.peer.log.append(k)",
+    "suppressed lookup": "with suppress(KeyError, IndexError): self.last = [2, 1][k]",
+    "starred keys": "self.last = k * COSTS[first(*COSTS)]",
     "NewType": "self.last = Ping(Term(k)).n",
     "StrEnum": "xs = sorted([(Code.Z, 0), (Code.A, k), (Code.A, 1)]); self.last = xs[1][1]",
     "items": "self.last = int({1: k}.items() <= {1: 1, 2: k}.items())",
@@ -90,7 +102,31 @@ SHARED_LISTS = [
     "match shared(k, self.peer.log):\n    case (n, out): out.append(n)",
     "xs = [k]; pair = (k, xs) if k else (None, xs); xs.append(1); self.last = len(pair[1])",
 ]
+ROWS = """\
+class Row(typing.TypedDict):
+    n: int
+@dataclass
+class Table:
+    rows: list[Row]
+    def scan(self): yield from self.rows
+"""
 REWRITES = {
+    "use `str`": ("", "name = «b→»'a'; self.last = k * len([name])"),
+    "write out its keys": (ROWS, "row = Row(n=k)\nfor key in «row→('n',)»: self.last += row[key]"),
+    "`assert row is not None`": (
+        ROWS,
+        (
+            "rows = [Row(n=0)]; row = next((x for x in rows if x['n'] <= k), None)\n"
+            "«→assert row is not None; »row['n'] = k; self.last = rows[0]['n']"
+        ),
+    ),
+    "`next(x for x in xs if ...)`": (
+        ROWS,
+        (
+            "t = Table([Row(n=0)]); row = next(«t.scan()→x for x in t.rows»)\n"
+            "row['n'] = k; self.last = t.rows[0]['n']"
+        ),
+    ),
     "`math.inf` is only compared": ("", "self.last = min(k, «math.inf→9»)"),
     "`float('inf')` is only compared": ("", "self.last = min(k, «float('inf')→9»)"),
     "`FIRST: Final = one(P)`": ("«→FIRST = one(P)»", "self.last = int(oneof(P) == «one(P)→FIRST»)"),
@@ -180,6 +216,44 @@ def test_the_items_of_dicts_with_different_types_are_compared_by_the_python_tier
     with pytest.raises(SpecError) as raised:
         lowered(spec_text("self.last = int({1: True}.items() <= {1: k}.items())"))
     assert not any(note.rejects for note in raised.value.diagnostics)
+
+
+@pytest.mark.parametrize("ids", ["COSTS", "tuple(COSTS)"])
+def test_the_keys_of_a_constant_dict_name_compiled_processes(ids):
+    method = f"    @process({ids})\n    def work(self, name: str):\n"
+    body = "        require(name != 'db'); yield 'pay'; self.last = COSTS[name]\n"
+    assert_agrees(spec_text("pass", "from modelcheck import process") + method + body)
+
+
+@pytest.mark.parametrize(
+    ("module", "body"),
+    [
+        ("D = {x: 1 for x in {'a', 'b'}}", "self.last = int(first(*D) == 'a')"),
+        ("", "self.last = k * COSTS[tuple(COSTS)[k]]"),
+        ("", "with suppress(Exception): self.last = accept(k)"),
+        (
+            "@dataclass\nclass C:\n    n: int\n    @property\n    def x(self): return [1][self.n]",
+            "c = C(k)\nwith suppress(IndexError):\n    self.last = c.x",
+        ),
+        (
+            "def items(k):\n    with suppress(Stale): yield k",
+            "for n in items(k): self.last = accept(n)",
+        ),
+    ],
+)
+def test_an_unknown_order_or_source_of_exceptions_is_left_to_cpython(module, body):
+    with pytest.raises(SpecError) as raised:
+        lowered(spec_text(body, module))
+    assert not any(note.rejects for note in raised.value.diagnostics)
+
+
+@pytest.mark.parametrize("function", ["list", "sorted"])
+def test_an_order_note_says_when_a_constant_prevents_an_accelerator(function):
+    text = spec_text("self.last = k * COSTS[list(COSTS)[k]]", f"IDS = {function}({{1, 2}})")
+    spec = select_tier(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
+    is_blocked = function == "list"
+    assert (compile_accelerator(spec) is None) == is_blocked
+    assert ("a constant iterates a set" in spec.reasons[-1].help) == is_blocked
 
 
 def test_a_new_type_is_no_class_to_test_for():

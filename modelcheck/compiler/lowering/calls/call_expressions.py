@@ -324,6 +324,9 @@ def _expand_starred_arguments(node: ast.Call, scope: Scope) -> ast.Call:
         if not isinstance(argument, ast.Starred):
             arguments.append(argument)
             continue
+        if keys := name_resolution.written_keys(argument.value, scope):
+            arguments += keys.elts
+            continue
         value = dispatch.lower_expr(argument.value, scope)
         types = item_types(value.type)
         if not types or may_choose(value):

@@ -311,7 +311,7 @@ def _check_is_consumed(
     name, span = ast.unparse(node.func), scope.span(node)
     plain = {child.value for child in nodes if isinstance(child, ast.Expr)}
     # The handlers around a `yield` must not see the exceptions of the consumer.
-    protected = (part for child in nodes if isinstance(child, ast.Try) for part in walk(child))
+    protected = (part for x in nodes if isinstance(x, ast.Try | ast.With) for part in walk(x))
     if faults := [*yields - plain.difference(protected), *returned_values(definition)]:
         unit, _ = find_definition(helper.function, scope.context, span, name)
         hint = "it yields in a `try` or an expression, or has a result: make it return a list"

@@ -87,6 +87,8 @@ def not_indexable_error(type_: Type, text: str, span: Span) -> typing.NotIndexab
         case ty.SetType():
             hint = f"test membership with `x in {text}`; `add` and `discard` change it"
             return typing.NotIndexable(format_type(type_), hint, span=span, is_mistake=True)
+        case ty.UnionType(members) if ty.NONE in members:
+            hint = f"write `assert {text} is not None` first"
         case ty.RecordType(name=name, fields=fields) if is_tuple(name):
             hint = f"use a constant index: {', '.join((f'`[{part}]`' for part, _ in fields))}"
         case ty.RecordType(fields=fields):

@@ -16,6 +16,7 @@ from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, not_narrowed_error
 from modelcheck.compiler.lowering.expressions import collection_literals, strings, tuple_unions
 from modelcheck.compiler.lowering.expressions.lvalues import fresh_local_name, is_ever_read
+from modelcheck.compiler.lowering.resolution.name_resolution import written_keys
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
@@ -28,6 +29,7 @@ from modelcheck.ir.type_relations import (
 from modelcheck.ir.types import Type
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import NotIterable
+from modelcheck.loader.syntax.parser import parse
 
 _T = TypeVar("_T")
 
@@ -155,7 +157,19 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
     Raises: `LoweringError` (MC213) if the value is not iterable.
     """
     iterable = dispatch.lower_expr(tuple_literal_as_list(node), scope)
+    # Only there: in a step, the Python engine sorts the keys of a dict that it iterates.
+    if (keys := written_keys(node, scope)) and _names_processes(node, scope):
+        iterable = dispatch.lower_expr(keys, scope)
     return as_iterable(strings.as_text(iterable, scope))
+
+
+def _names_processes(node: ast.expr, scope: Scope) -> bool:
+    """Return whether `node` is the `x` of `@process(x)` or `@process(tuple(x))`."""
+    methods = (x for x in ast.walk(parse(scope.unit.source)) if isinstance(x, ast.FunctionDef))
+    marks = (x for method in methods for x in method.decorator_list if isinstance(x, ast.Call))
+    domains = (x for mark in marks if ast.unparse(mark.func) == "process" for x in mark.args)
+    forms = ast.unparse(node), f"tuple({ast.unparse(node)})"
+    return any(x.lineno == node.lineno and ast.unparse(x) in forms for x in domains)
 
 
 def as_iterable(value: Expr) -> Expr:
@@ -163,6 +177,9 @@ def as_iterable(value: Expr) -> Expr:
     iterable = as_variadic(value)
     if isinstance(iterable.type, ty.UnionType):
         raise not_narrowed_error(iterable, "elements")
+    if ty.is_dict_record(iterable.type):
+        hint = "this dict is compiled as a record: write out its keys in a tuple, in their order"
+        raise LoweringError(NotIterable(format_type(iterable.type), hint, span=iterable.span))
     element = try_element_type(iterable.type)
     if element is None:
         raise LoweringError(NotIterable(format_type(iterable.type), span=iterable.span))

@@ -89,7 +89,8 @@ def _zip_by_index(items: tuple[Expr, ...], count: Expr, span: Span) -> Expr:
 
 def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
     """Lower `next` to the first item of a generator, or the default if it is empty."""
-    usage = "next((x for x in xs if ...), default)"
+    generator = "(x for x in xs if ...)"
+    usage = f"next{generator}" if len(node.args) == 1 else f"next({generator}, default)"
     operands, _ = arguments.match_arguments(node, scope, usage, min_args=1, max_args=2)
     match as_generator_expression(operands[0], scope):
         case ast.GeneratorExp() as source:

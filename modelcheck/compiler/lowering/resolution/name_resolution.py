@@ -37,7 +37,7 @@ from modelcheck.loader.errors.checks import InvalidMonotonicType
 from modelcheck.loader.errors.temporal import AbstractStateRead
 from modelcheck.loader.errors.typing import PossiblyUndefined, UnsupportedType
 from modelcheck.loader.syntax.language_imports import import_hint
-from modelcheck.loader.syntax.traversal import unqualified_name, walk
+from modelcheck.loader.syntax.traversal import is_name, located, unqualified_name, walk
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import Span
 
@@ -186,6 +186,22 @@ def _constant_hint(name: str, obj: object, scope: Scope) -> str:
         rewrite = f"declare {quote_names(plain)} with `@dataclass(frozen=True)` and no `__init__`"
         return f"if these objects are never changed or compared, {rewrite}"
     return ""
+
+
+def written_keys(node: ast.expr, scope: Scope) -> ast.List | None:
+    """Return the keys of a global dict if they are literals, whose order is the same each run."""
+    if not isinstance(node, ast.Name) or type(table := lookup_qualified(node, scope)) is not dict:
+        return None
+    for statement in scope.unit.tree.body:
+        match statement:
+            case ast.Assign([target], ast.Dict(keys)) | ast.AnnAssign(target, _, ast.Dict(keys)):
+                values = [key.value for key in keys if isinstance(key, ast.Constant)]
+                is_written = is_name(target, node.id) and values and values == [*table]
+                if is_written and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+                    return located(ast.List([*map(ast.Constant, values)], ast.Load()), node)
+            case _:
+                pass
+    return None
 
 
 def _declared_type(name: str, scope: Scope, span: Span) -> Type | None:

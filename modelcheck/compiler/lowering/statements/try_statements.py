@@ -62,7 +62,8 @@ def lower_try(node: ast.Try, scope: Scope) -> Block:
     if is_generated(node):
         return _lower_generated_try(node, scope)
     statements, falls_through = dispatch.lower_block(_desugar(node, scope), scope)
-    lines = range(node.lineno, node.handlers[0].lineno)
+    first = node.handlers[0].lineno  # that of a `suppress` spans the whole statement
+    lines = range(node.lineno, first if first > node.lineno else (node.end_lineno or first) + 1)
     calls = (child for child in walk(*statements) if isinstance(child, Call))
     if any(call.span.line in lines for call in calls):  # a property or a special method
         raise LoweringError(TryStatement(span=scope.span(node)))
