@@ -25,7 +25,10 @@ from modelcheck.compiler.lowering.core.inference import (
     Inference,
     find_dict_shapes,
 )
-from modelcheck.compiler.lowering.core.type_errors import without_unknown_types
+from modelcheck.compiler.lowering.core.type_errors import (
+    without_inferred_mistakes,
+    without_unknown_types,
+)
 from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
 from modelcheck.compiler.lowering.declarations import unused
 from modelcheck.compiler.lowering.expression_visitor import lower_expression
@@ -244,7 +247,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         )
     )
     if context.diagnostics or init is None:
-        causes = [x for x in context.diagnostics if not _names_frame(x)]
+        causes = [x for x in without_inferred_mistakes(context) if not _names_frame(x)]
         # A frame has no type if an omitted handler saves its exception there.
         omitted = [caught_in_process(x) for x in dict.fromkeys(context.omitted_handlers.values())]
         causes = causes or omitted or context.diagnostics

@@ -52,16 +52,13 @@ from modelcheck.source.span import SourceFile
 if TYPE_CHECKING:
     from modelcheck.loader.lints.source_index import SpecSource
 
-_RELY_ON_DECLARED_TYPES: Final = (
-    typing.NonOverlappingComparison,
-    typing.NotIndexable,
-    typing.UnknownAttribute,
-    UnknownMethod,
-)
+_FAILED_LOOKUPS: Final = (typing.NotIndexable, typing.UnknownAttribute, UnknownMethod)
+_RELY_ON_DECLARED_TYPES: Final = (typing.NonOverlappingComparison, *_FAILED_LOOKUPS)
 _IDENTITY_HINT: Final = "for a native search, compare the keys of objects instead of using `is`"
 _CONSTANT_HINT: Final = "for a native search, use `sorted(...)` where a constant iterates a set"
 _MAX_LINES_LISTED: Final = 5
 _NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
+_F_STRING_TEXT: Final = re.compile(r"\bf(?=')|(?<=\})\w+")
 _VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
 
 
@@ -177,7 +174,7 @@ def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> 
         return tuple(
             quoted
             for quoted in re.findall("`(.+?)`", f"{limit.message} {limit.help}")
-            for name in {*_VARIABLE.findall(quoted)} - known
+            for name in {*_VARIABLE.findall(_F_STRING_TEXT.sub("", quoted))} - known
             if quoted in named
             or f"formatting `{quoted}`" in named
             or re.search(r"_\d+$", name)
@@ -309,15 +306,21 @@ def _without_doubtful_mistakes(
     """Turn errors into limits where the declarations, which they rely on, are incomplete.
 
     A value may be known not to have its declared type, a field may only be initialised, and a
-    helper's annotations, which nothing else needs, may be for type checkers only.  A variadic
-    helper is compiled for each call, including the branches that are meant for other calls.
+    helper's annotations, which nothing else needs, may be for type checkers only.  A variadic or
+    untyped helper is compiled for each call, including the branches that are meant for other calls.
     """
-    variadic = {
-        (module.source.path, line)
+    signatures = [
+        ((module.source.path, line), node.args)
         for module in file.local_modules()
         for node in ast.walk(parse(module.source))
-        if isinstance(node, ast.FunctionDef) and (node.args.vararg or node.args.kwarg)
+        if isinstance(node, ast.FunctionDef)
         for line in range(node.body[0].lineno, (node.end_lineno or 0) + 1)
+    ]
+    variadic = {line for line, signature in signatures if signature.vararg or signature.kwarg}
+    untyped = {
+        line
+        for line, signature in signatures
+        if any(x.arg != "self" and not x.annotation for x in signature.args + signature.kwonlyargs)
     }
     are_types_wrong = any(
         isinstance(diagnostic, typing.TypeMismatch | typing.LocalChangesType)
@@ -328,6 +331,7 @@ def _without_doubtful_mistakes(
         replace(diagnostic, is_mistake=False)
         if (isinstance(diagnostic, _RELY_ON_DECLARED_TYPES) and are_types_wrong)
         or (isinstance(diagnostic, NotCompilable) and _line(diagnostic) in variadic)
+        or (isinstance(diagnostic, _FAILED_LOOKUPS) and _line(diagnostic) in untyped)
         or (
             isinstance(diagnostic, UnknownField)
             and diagnostic.name in source.initialised_attributes

@@ -168,6 +168,16 @@ def test_an_unknown_element_type_has_one_note_whose_rewrite_compiles(declaration
     assert_agrees(spec_text(f"{annotated} = []", body))
 
 
+def test_an_attribute_may_get_its_second_class_in_a_loop_whose_range_reads_it():
+    body = (
+        "self.x = Message('a', k) if k else self.x\n"
+        "        for _ in range(1 if k or not self.n else self.x.size):\n"
+        "            self.x = Pod('p', 'q', 1); self.n += 1"
+    )
+    pod = "Pod = namedtuple('Pod', 'name owner size')\n"
+    assert_agrees(pod + spec_text("self.x = Message('b', 0)", body))
+
+
 def test_a_store_that_is_not_compiled_is_the_only_obstacle():
     (note,) = obstacles(spec_text("self.x = []", "self.x.append(0.5); self.n = self.x[0].real"))
     assert note.code == "MC135"

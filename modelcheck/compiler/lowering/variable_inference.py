@@ -117,7 +117,11 @@ def observe_use(value: ast.expr, declared: Type, scope: Scope) -> None:
 def observe_skipped_blocks(statement: ast.stmt, scope: Scope) -> None:
     """Lower the blocks of a statement whose test failed, perhaps for want of what they store."""
     is_open = any(type_ == ty.NONE or is_partial_type(type_) for type_ in _variable_types(scope))
-    if is_open and isinstance(statement, ast.If | ast.While):
+    if isinstance(statement, ast.For) and (inference := scope.context.inference).record_fields:
+        is_open = inference.needs_extensions(Extensions.OBJECTS)  # a field may gain a class
+    elif not isinstance(statement, ast.If | ast.While):
+        return
+    if is_open:
         reported = len(scope.context.diagnostics)
         with scope.nested_bindings({}):
             dispatch.lower_block(statement.body, scope)

@@ -390,6 +390,10 @@ class Inference:
         joined = assignable_join(erase_bounds(type_), before)
         if not (is_assignable(type_, joined) and is_assignable(before, joined)):
             joined = with_options(with_options(joined, before), type_)  # a join may drop them
+        if isinstance(joined, ty.UnionType) and isinstance(before, ty.UnionType):
+            is_reordered = joined != before and {*joined.options} == {*before.options}
+            if is_reordered and self.needs_extensions(Extensions.OBJECTS):
+                return  # Two stores would swap the members in every round.
         if joined != before:
             self.record_fields[cls, name] = joined
             for relative in self._relatives(cls, name):

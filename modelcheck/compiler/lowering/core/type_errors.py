@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections import Counter, deque
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from enum import Enum
 from typing import Final
 
-from modelcheck.compiler.lowering.core.context import LoweringError
+from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.monotonic import sorts_in
@@ -23,6 +24,7 @@ from modelcheck.ir.type_relations import (
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import is_tuple
 from modelcheck.loader.errors import typing
+from modelcheck.loader.errors.expressions import UnknownMethod
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -116,6 +118,23 @@ def missing_annotation_error(type_: Type, name: str | None, span: Span) -> typin
     example = f"{name}: " + re.sub(r", maxlen=\d+", "", text).replace(_UNKNOWN, "Type")
     what = "variable" if what == _UNKNOWN else what
     return typing.NeedsAnnotation(what, example, span=span, keeps_meaning=name is not None)
+
+
+def without_inferred_mistakes(context: LoweringContext) -> list[Diagnostic]:
+    """Turn errors about inferred types into limits: a skipped statement may store another type."""
+    inferred = (*context.inference.record_fields.values(), *context.inference.fields.values())
+    parts = {part for type_ in inferred for part in nested_types(type_)}
+    names = {*map(format_type, parts), *map(format_type_with_article, parts)}
+    doubtful = typing.UnknownAttribute, typing.NotIndexable, UnknownMethod  # CPython checks them
+    if not all(error.rejects for error in context.diagnostics):
+        doubtful += typing.NonOverlappingComparison, typing.UnsupportedOperandTypes
+    return [
+        replace(error, is_mistake=False)
+        if isinstance(error, doubtful)
+        and any(getattr(error, key, None) in names for key in ("type", "left", "right"))
+        else error
+        for error in context.diagnostics
+    ]
 
 
 def without_unknown_types(diagnostics: Sequence[Diagnostic]) -> Sequence[Diagnostic]:

@@ -156,6 +156,8 @@ def check_inferred_fields(context: LoweringContext, span: Span) -> None:
                 for note in notes:
                     context.report(note)
                 continue
+            if any(isinstance(error, UnsupportedCall) for error in context.diagnostics):
+                continue  # The callee may fill it.
             hint = f"annotate its fields in `class {name}(typing.NamedTuple):` (`import typing`)"
             if raw_annotations(context.classes[name]):
                 hint = "complete the annotations of its fields, as in `list[int]`"

@@ -76,7 +76,16 @@ class Hoister:
         return any(isinstance(part, ast.NamedExpr) or self.is_call(part) for part in inner)
 
     def _is_complex(self, node: ast.expr) -> bool:
+        # If a special method raises, `may_raise` holds of anything, even of what `rewrite` leaves.
+        if isinstance(node, ast.Constant) or hasattr(node, "is_evaluated"):
+            return False
         return self.needs(node) or self._may_raise(node)
+
+    def _evaluated(self, node: ast.expr) -> ast.expr:
+        """Save the operand of an `if`, `match` or `return`, which is then not hoisted again."""
+        name = self.save(node)
+        vars(name)["is_evaluated"] = True
+        return name
 
     def _new(self, template: str, *parts: ast.AST) -> list[ast.stmt]:
         return self._module.statements(self._line, template, *parts)
@@ -102,9 +111,9 @@ class Hoister:
                     after = [self._if(self._name(flag), orelse, [])]
                 self.code += [edited(loop, body=[self._if(test, body, leave)]), *after]
             case ast.Match(subject) if self._is_complex(subject):
-                self._append(node, subject=self.save(subject))
+                self._append(node, subject=self._evaluated(subject))
             case ast.Return(ast.expr() as value) if self._is_complex(value):
-                self._append(node, value=self.save(value))
+                self._append(node, value=self._evaluated(value))
             case ast.For(iter=items) if self.needs(items):
                 self._append(node, iter=self.value(items))
             case _ if isinstance(node, ast.Match) or hasattr(node, "body") or not self.needs(node):
@@ -181,7 +190,7 @@ class Hoister:
                 # The test may raise, as may its `__bool__`. An assignment can get a `try` of its
                 # own.
                 truth = self._module.expression(self._line, "True if $0 else False", test)
-                self._append(node, test=self.save(truth))
+                self._append(node, test=self._evaluated(truth))
 
     # --- Expressions.
 
