@@ -15,15 +15,14 @@ from functools import partial
 from importlib import import_module
 from math import inf
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 from urllib.parse import quote
 
 from modelcheck.commands.mutate.command import MutateRequest, mutate
 from modelcheck.commands.mutate.report import MutationResult
-from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.crosscheck import rules
 from modelcheck.engines.native.search.memory import MemoryBudget
-from modelcheck.engines.options import Engine, EngineOptions, Options, default_workers
+from modelcheck.engines.options import EngineOptions, Options, default_workers
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.gate import comparison
 from modelcheck.gate.budgeted_search import search_with_budgets
@@ -31,6 +30,7 @@ from modelcheck.gate.cache import load_cached_row, store_cached_row
 from modelcheck.gate.job import GateRequest, Job, failed_row
 from modelcheck.gate.job_collection import collect_jobs, error_row, rejected_row
 from modelcheck.gate.summary_pages import stale_pages
+from modelcheck.gate.tier_manifests import allow_for_python_tier
 from modelcheck.host.overrun import postpone_deadline
 from modelcheck.host.supervisor import (
     ChildCrash,
@@ -40,7 +40,6 @@ from modelcheck.host.supervisor import (
     run_in_parallel,
 )
 from modelcheck.ir.module import Module
-from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.loader.import_hooks import precompile_components
 from modelcheck.manifests.errors import IncompleteCheck, UnmetExpectation, ValueMismatch
 from modelcheck.manifests.manifest import NO_RESOURCES, Expectation, Manifest
@@ -60,17 +59,15 @@ from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, resolve_single_target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
-from modelcheck.runner.speculation import Speculation, check_presumptions, with_presumed_copies
+from modelcheck.runner.speculation import Speculation, check_presumptions
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
     Reason,
     Result,
-    Statistics,
     relative_to_constraints,
     withdraw,
 )
-from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
@@ -87,7 +84,6 @@ _MODEL_LABEL = "mutants"
 _MANY_JOBS: Final = 10
 """With more jobs, compiling every bundled component for the cross-check in advance pays off."""
 
-_MAX_TIER_STATES: Final = 1_000_000  # More take too long without an accelerator.
 _NOT_LIMITS: Final = frozenset({Reason.CONSTRAINT, Reason.CROSS_CHECK})
 
 
@@ -257,18 +253,9 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     actual = comparison.ActualResult(
         job.spec, unreduced.module, unreduced.result, orbits, job.command, is_partial
     )
-    has_same_claims = job.claims is not None and not job.diagnostics
-    if has_same_claims and _has_counts_of_tier(expected, spec, unreduced.result, limits, workers):
-        expected = _with_counts(expected, unreduced.result.statistics)
-        notes.append(f"`{job.spec}` now compiles to other counts; `mc gate --write` records them")
-    if has_same_claims and (unrecorded := comparison.unrecorded_vacuity(expected, actual)):
-        key = "vacuous" if expected.untested is None else "untested"  # the latter lists both kinds
-        changes: dict[str, Any] = {key: (*getattr(expected, key), *unrecorded)}
-        expected = replace(expected, **changes)
-        notes.append(
-            f"in `{job.spec}`, nothing exercises {quote_names(unrecorded)}, which only a compiled "
-            "spec reveals; `mc gate --write` records that"
-        )
+    if job.claims is not None and not job.diagnostics:
+        expected, differences = allow_for_python_tier(expected, spec, actual, limits, workers)
+        notes += differences
     mismatches = comparison.find_mismatches(expected, actual)
     violated = comparison.unexpected_violations(expected, unreduced.result) if mismatches else []
     diagnostics = (*mismatches, *job.diagnostics) if violated else (*job.diagnostics, *mismatches)
@@ -313,39 +300,6 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     if not lacks_orbits and proof_cutoff is None and actual.vacuity_cutoff is None:
         store_cached_row(job, row, unreduced.spec_hash)
     return row
-
-
-def _with_counts(expected: Expectation, found: Statistics) -> Expectation:
-    return replace(expected, distinct=found.distinct, generated=found.generated, depth=found.depth)
-
-
-def _has_counts_of_tier(
-    expected: Expectation, spec: PreparedSpec, result: Result, limits: Limits, workers: int | None
-) -> bool:
-    """Return whether the recorded counts differ only because they are the Python tier's.
-
-    It may store more orders and more sharing.  It may also merge equal objects that frames hold,
-    which their keys tell apart.
-    """
-    loaded, recorded = spec.loaded, expected.distinct or 0
-    may_be_of_tier = expected.orbits is None and not expected.proved and not loaded.reasons
-    found = result.statistics.distinct
-    may_explain = found < recorded or (0 < recorded < found and saves_references(loaded.module))
-    if may_be_of_tier and result.cutoff is None and may_explain:
-        engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
-        engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
-        options = Options(replace(limits, states=recorded + 1), keep_going=True)
-        reason = OrderDependentList("a dict", span=loaded.module.span)
-
-        def count() -> Statistics:  # A declaration caches its runtime, so each attempt needs one.
-            declared = declare(loaded.file, loaded.module.name, (reason,))
-            tier = replace(spec, loaded=replace(declared, order_dependent_file=loaded.file))
-            return search_and_cross_check(tier, options, engines).statistics
-
-        postpone_deadline(limits.seconds or 0)
-        with suppress(SpecError, ConfigError):
-            return _with_counts(expected, with_presumed_copies(count)) == expected
-    return False
 
 
 def _without_unchecked_vacuity(expected: Expectation, result: Result) -> Expectation:

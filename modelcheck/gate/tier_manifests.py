@@ -1,0 +1,93 @@
+"""Accept a manifest that was written on the Python tier, now that its spec is compiled."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from modelcheck.compiler.python_tier.declare import declare
+from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.gate import comparison
+from modelcheck.host.overrun import postpone_deadline
+from modelcheck.loader.errors.checks import OrderDependentList
+from modelcheck.manifests.manifest import Expectation
+from modelcheck.runner.engine_selection import (
+    search_and_cross_check,
+)
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.speculation import with_presumed_copies
+from modelcheck.semantics.results.verdict import (
+    Limits,
+    Result,
+    Statistics,
+)
+from modelcheck.semantics.saved_references import saves_references
+from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.quoting import quote_names
+
+_MAX_TIER_STATES: Final = 1_000_000  # More take too long without an accelerator.
+
+
+def allow_for_python_tier(
+    expected: Expectation,
+    spec: PreparedSpec,
+    actual: comparison.ActualResult,
+    limits: Limits,
+    workers: int | None,
+) -> tuple[Expectation, list[str]]:
+    """Return the expectation with the differences that the tier explains, and a note on each.
+
+    Requires: the digest of the claims matches.
+    """
+    notes: list[str] = []
+    if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
+        expected = _with_counts(expected, actual.unreduced.statistics)
+        notes.append(
+            f"`{actual.spec}` now compiles to other counts; `mc gate --write` records them"
+        )
+    if unrecorded := comparison.unrecorded_vacuity(expected, actual):
+        if expected.untested is None:
+            expected = replace(expected, vacuous=(*(expected.vacuous or ()), *unrecorded))
+        else:  # This key may list both kinds.
+            expected = replace(expected, untested=(*expected.untested, *unrecorded))
+        notes.append(
+            f"in `{actual.spec}`, nothing exercises {quote_names(unrecorded)}, which only a "
+            "compiled spec reveals; `mc gate --write` records that"
+        )
+    return expected, notes
+
+
+def _with_counts(expected: Expectation, found: Statistics) -> Expectation:
+    return replace(expected, distinct=found.distinct, generated=found.generated, depth=found.depth)
+
+
+def _has_counts_of_tier(
+    expected: Expectation, spec: PreparedSpec, result: Result, limits: Limits, workers: int | None
+) -> bool:
+    """Return whether the recorded counts differ only because they are the Python tier's.
+
+    It may store more orders and more sharing.  It may also merge equal objects that frames hold,
+    which their keys tell apart.
+    """
+    loaded, recorded = spec.loaded, expected.distinct or 0
+    may_be_of_tier = expected.orbits is None and not expected.proved and not loaded.reasons
+    found = result.statistics.distinct
+    may_explain = found < recorded or (0 < recorded < found and saves_references(loaded.module))
+    if may_be_of_tier and result.cutoff is None and may_explain:
+        engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
+        engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
+        options = Options(replace(limits, states=recorded + 1), keep_going=True)
+        reason = OrderDependentList("a dict", span=loaded.module.span)
+
+        def search() -> Result:  # A declaration caches its runtime, so each attempt needs one.
+            declared = declare(loaded.file, loaded.module.name, (reason,))
+            tier = replace(spec, loaded=replace(declared, order_dependent_file=loaded.file))
+            return search_and_cross_check(tier, options, engines)
+
+        postpone_deadline(limits.seconds or 0)
+        with suppress(SpecError, ConfigError):
+            again = with_presumed_copies(search)
+            agrees = comparison.violation_lengths(again) == comparison.violation_lengths(result)
+            return agrees and _with_counts(expected, again.statistics) == expected
+    return False
