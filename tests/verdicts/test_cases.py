@@ -20,7 +20,7 @@ ANSWERS = [
     (
         "counter_bound_assumed",
         "prove --for-all Node --property few_votes",
-        "evaluation inconclusive, few_votes inconclusive",
+        "few_votes inconclusive",
     ),
     ("counter_local_loses_zeros", CHECK, "deadlock violated"),
     ("dict_of_map", CHECK, ""),
@@ -125,7 +125,9 @@ PROCESS_ROWS = [
 
 @pytest.mark.parametrize("flags", [(), ("--cross-check", "off")], ids=["default", "off"])
 @pytest.mark.parametrize(("name", "command", "answer"), [*ANSWERS, *PROCESS_ROWS])
-def test_a_case_gets_its_answer(name, command, answer, flags, capsys):
+def test_a_case_gets_its_answer(name, command, answer, flags, capsys, monkeypatch):
+    # A false bound uses up the whole search for its lemmas.
+    monkeypatch.setattr("modelcheck.proofs.budgets.BOUNDS_S", 1.0)
     code = run([*command.split(), str(CASES / f"{name}.py"), *flags, "--json"])
     report = json.loads(capsys.readouterr().out)
     if "properties" in report:

@@ -45,7 +45,7 @@ CONSUMER: Final = "the consumer"
 class LoopBody(ast.expr):
     """The body of a `for`, as a function of its target."""
 
-    _fields = ("target", "body")
+    _fields = ("target", "body")  # `ast` visits the children that `_fields` names
     target: ast.expr
     body: list[ast.stmt]
 
