@@ -455,7 +455,7 @@ def _reassigned_parameters(
         live, wanted = namespace[name], _evaluate_literal(value, namespace)
         if isinstance(live, SortMeta):
             live = len(live)
-        elif isinstance(wanted, tuple) and isinstance(live, list | set | frozenset):
+        elif isinstance(wanted, tuple) and isinstance(live, (list, set, frozenset)):
             wanted = [*wanted] if isinstance(live, list) else {*wanted}  # it was only converted
         if live != wanted:
             reassigned[qualified] = declared

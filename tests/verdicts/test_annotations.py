@@ -9,7 +9,7 @@ from textwrap import dedent, indent
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.compiler.rewrites import bound_checks
+from modelcheck.compiler import bound_checks
 from modelcheck.crosscheck.bounds import DeclaredBounds
 
 PRELUDE = """\
