@@ -16,6 +16,7 @@ from modelcheck.ir.processes import BUNDLED_COMPONENTS, Process, WaitingPlace
 from modelcheck.ir.type_relations import nested_types, union_members
 from modelcheck.ir.values import frame_label, local_query, written_name
 from modelcheck.lang.processes import FAULTS, ProcessLayout, Site, identifiers_of, processes_of
+from modelcheck.loader.errors import checks
 from modelcheck.loader.errors.checks import SharedFields, UnorderedLoopEarlyExit
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import all_names
@@ -62,6 +63,8 @@ def with_saved_locals(diagnostics: Sequence[Diagnostic], module: Typed) -> tuple
         names: dict[str, Any] = {key: local for key, text in vars(note).items() if text == process}
         if isinstance(note, SharedFields) and owner != process:
             names = {"name": local, "other": owner, "is_saved": True}
+        elif isinstance(note, checks.SharedEntries):
+            note = checks.SavedTwice(local, line=note.line, span=note.span)
         diagnostics = [*(x for x in diagnostics if x not in found), replace(note, **names)]
     return tuple(diagnostics)
 

@@ -39,6 +39,7 @@ _VACUITY_CHECKS: Final = {
     "hidden_deadlock": "deadlocks hidden by always-enabled actions",
 }
 """The vacuity checks that need the IR: their names in JSON, and what they look for."""
+_ORDER_CODES: Final = ("MC186", "MC187", "MC188", "MC189", "MC190", "MC191")
 
 
 @frozen
@@ -58,16 +59,23 @@ class PythonTierNote:
         types = () if searched is None else (named.type for named in searched.named)
         sorts = (type_ for type_ in types if isinstance(type_, SortType))
         has_symmetry = any(sort.symmetric and sort.size > 1 for sort in sorts)
-        return cls(tuple(reason for reason in reasons if reason in first.values()), has_symmetry)
+        return cls(tuple(x for x in dict.fromkeys(reasons) if x in first.values()), has_symmetry)
 
     @property
     def blockers(self) -> list[str]:
-        """The place, construct and code of each reason, and its help unless that is a repeat."""
+        """Each message with its places, and each help, once.  Iteration orders come last."""
+        places: dict[tuple[str, str, str, str], list[str]] = {}
+        for reason in sorted(self.reasons, key=lambda reason: reason.code in _ORDER_CODES):
+            advice = reason.advice if isinstance(reason, NotCompilable) else reason.help
+            key = escape_controls(reason.span.path), reason.message, reason.code, advice
+            places.setdefault(key, []).append(str(reason.span.line))
         lines: list[str] = []
-        for reason in self.reasons:
-            place = f"{escape_controls(reason.span.path)}:{reason.span.line}"
-            lines.append(f"{place}: {reason.message} [{reason.code}]")
-            if advice := reason.advice if isinstance(reason, NotCompilable) else reason.help:
+        for (path, message, code, advice), (first, *rest) in places.items():
+            if code in _ORDER_CODES and any(x.code not in _ORDER_CODES for x in self.reasons):
+                lines.append("once those are gone, `mc check` usually needs no change to these:")
+            also = f" (also line{'s' if len(rest) > 1 else ''} {', '.join(rest)})" if rest else ""
+            lines.append(f"{path}:{first}: {message}{also} [{code}]")
+            if advice:
                 lines.append(f"help: {advice}")
         return [*dict.fromkeys(lines)]
 

@@ -18,6 +18,7 @@ class _LazyDataclass:
     def __new__(cls, *_: object, **__: object) -> Self:
         """Apply `dataclass` to the class, if necessary, before `__init__` runs."""
         if "__dataclass_fields__" not in vars(cls):
+            _LazyDataclass.__new__(cls.__mro__[1])  # first, since the class inherits its fields
             dataclass(frozen=True)(cls)
         return super().__new__(cls)
 

@@ -22,6 +22,7 @@ import pytest
 from support.behaviour import NO_REWRITE, behaviour
 
 from modelcheck.loader.syntax.language_imports import import_statement
+from modelcheck.report.notes import PythonTierNote
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
@@ -157,6 +158,16 @@ def with_imports(code: str, *, is_fixed: bool, helps: str = "") -> str:
     imports = [*filter(None, map(import_statement, names))]
     imports += re.findall(r"`((?:from \S+ )?import [^`]+)`", helps)
     return "\n".join([*imports, case_spec(code, is_fixed=is_fixed)])
+
+
+def test_a_note_says_each_message_once_and_puts_iteration_orders_last(tmp_path: Path) -> None:
+    code = "self.queue = list(self.numbers)\nself.n = type(a)\nself.n = type(b)"
+    reasons = diagnostics(with_imports(code, is_fixed=False), tmp_path)
+    lines = PythonTierNote.from_reasons(reasons).blockers
+    builtin, heading, order = (line for line in lines if not line.startswith("help:"))
+    assert builtin.endswith(f"`type` (also line {reasons[-1].span.line}) [MC140]")
+    assert "usually needs no change" in heading
+    assert order.endswith("[MC186]")
 
 
 def cases(mark: str) -> list[object]:

@@ -56,7 +56,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
     steps,
     writes,
 )
-from modelcheck.compiler.lowering.core.effects import is_identity_test
+from modelcheck.compiler.lowering.core.effects import is_identity_test, return_in_loop
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
@@ -279,7 +279,15 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         arguments = tuple(
             self._evaluate_shape(argument, state) for argument in statement.call.arguments
         )
+        start, helper, span = len(self.diagnostics), statement.call.function, statement.call.span
         after, result = self._analyse_call(statement.call, arguments, state)
+        for index, note in enumerate(self.diagnostics[start:], start):
+            if type(note) is not checks.SharedObjectChanged or note.line != span.line:
+                continue
+            is_in_loop = any(root.kind == "loop" for root in state)  # see `inline_body`
+            if is_in_loop and (exit_ := return_in_loop(helper.body)):
+                cause = checks.HelperNotInlined(helper.name, note.other, exit_.span.line, span=span)
+                self.diagnostics[index] = cause
         if after is None or statement.result is None:
             return after
         return self._store(statement, statement.result, result, after)
@@ -394,7 +402,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             return state
         points_to = state[root]
         if is_repeated_up_to(points_to.shape, path):
-            self.diagnostics.append(checks.SharedEntries(root.name, _attributes(path), span=span))
+            shared = checks.SharedEntries(root.name, _attributes(path), span.line, span=span)
+            self.diagnostics.append(shared)
         objects = points_to.shape[path].objects
         self._record_mutation(objects, span)
         sharing = {
@@ -632,7 +641,7 @@ def _check_field_aliases(end: AliasState, mutations: _FieldMutations) -> Iterato
                 continue
             if contents.repeated and not is_reported:
                 is_reported = True
-                yield checks.SharedEntries(root.name, _attributes(path), span=span)
+                yield checks.SharedEntries(root.name, _attributes(path), mutated.line, span=span)
             for owner in sorted(_read_only_roots(contents.objects)):
                 yield checks.SharedFields(root.name, owner, mutated.line, span=span)
     for first, second in _sharing_pairs(fields):

@@ -21,7 +21,7 @@ from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.passes.expr_properties import compared_types
 from modelcheck.source.diagnostic import Diagnostic
 
-_IDENTITY_HINT = "its instances are compared by identity here"
+_IDENTITY_HINT = "its instances are compared by identity here: compare a unique key instead"
 _VIEW_HINT = "views and ranges are not compared like sets or lists"
 
 

@@ -60,6 +60,9 @@ def rebinding_error(
     error = redefinition_error(name, declared, new, scope.span(target))
     facts, inference = scope.facts, scope.context.inference
     if facts.definition is None or _is_annotated(name, scope):
+        if isinstance(new, ty.UnionType):  # as for an argument of an inlined generator
+            hint = f"widen the annotation of `{name}`, or first narrow the value with an `assert`"
+            error = replace(error, instead=hint)
         return LoweringError(error)
     merged = merge_types(declared, new)
     if ty.NONE not in {declared, new} and not is_partial_type(declared):

@@ -17,6 +17,7 @@ from modelcheck.compiler.lowering.core.effects import (
     is_mutable_inside,
     may_mutate,
     may_return_alias,
+    return_in_loop,
 )
 from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
 from modelcheck.ir import stmt as st
@@ -79,7 +80,7 @@ def inline_body(
     body = expand_statements(
         renamed, lambda x: [replace(x, is_move=False) if isinstance(x, st.Assign) else x]
     )
-    if tail is None and any(isinstance(x, st.For) and _returns(x) for x in walk(*body)):
+    if tail is None and return_in_loop(body):
         return None
     return (*setup, *_without_returns(body, store, tail or ()))
 

@@ -23,6 +23,13 @@ class SharedObjectChanged(Rewritable):
     line: int
 
 
+class HelperNotInlined(SharedObjectChanged):
+    """The helper `name` mutates an argument, and its `return` prevents inlining."""
+
+    message_template = "`{name}` mutates `{other}` and returns from a loop, but is called in a loop"
+    help_template = "on line {line}, save any result and `break`; return after that loop"
+
+
 class StaleAlias(Rewritable):
     """A name is read after its object was mutated through an alias."""
 
@@ -56,6 +63,14 @@ class SharedEntries(Rewritable):
 
     name: str
     where: str = ""
+    line: int = 0
+
+
+class SavedTwice(SharedEntries):
+    """A process saves two references to an object, which `line` mutates."""
+
+    message_template = "a `yield` may save one object twice, in `{name}`; line {line} mutates it"
+    help_template = "if no other name must see that change, make it on a `copy.deepcopy(...)`"
 
 
 class SharedFields(Rewritable):
@@ -151,7 +166,7 @@ class UnorderedLoopEarlyExit(Rewritable):
     message_template = (
         "`{word}` exits the loop over `{sort}`, so the result may depend on the order"
     )
-    help_template = "if the loop only tests a condition, write `any(...)` or `all(...)`"
+    help_template = "for a test, write `any(...)` or `all(...)`; if any match will do, `oneof(...)`"
 
     word: str
     sort: str
@@ -195,16 +210,12 @@ class PossibleGhostRead(GhostRead):
     severity = "warning"
     message_template = "ghost field `self.{name}` may affect behaviour: {use}"
 
-    name: str  # again, since a diagnostic gets its fields only when it is first instantiated
-    use: str
-
 
 class ZeroCountObserved(NotCompilable):
     """A bag's keys are observed after one of its counts may have dropped to zero."""
 
     code = "MC193"
     message_template = "`{name}` may have a key with count 0 since line {line}"
-    help_template = "on line {line}, keep the object's key or index, and reach it through `{other}`"
 
     name: str
     line: int

@@ -55,12 +55,12 @@ class UnsupportedOperator(Rewritable):
     instead: str
 
 
-class IdentityTest(NotCompilable):
+class IdentityTest(Rewritable):
     """`is` on a value other than `None` or an enum member."""
 
     code = "MC137"
     message_template = "`is` compares object identity, which is not part of the state"
-    help_template = "use `==`; reserve `is` for `None` and enum members"
+    help_template = "use `==` for values of one type; for mutable objects, compare a unique key"
 
 
 class UnknownName(Diagnostic):

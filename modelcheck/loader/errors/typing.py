@@ -175,10 +175,11 @@ class NotNarrowed(Rewritable):
 
     code = "MC216"
     message_template = "not every member of {type} has {what}"
-    help_template = "narrow it first, with `is not None`, `isinstance(...)` or `match`"
+    help_template = "{instead}"
 
     type: str
     what: str
+    instead: str = "narrow it first, with `is not None`, `isinstance(...)` or `match`"
 
 
 class NotIndexable(Rewritable):
@@ -221,11 +222,12 @@ class LocalChangesType(Rewritable):
 
     code = "MC220"
     message_template = "`{name}` has type {before}, but is assigned {after}"
-    help_template = "use another name for the new value"
+    help_template = "{instead}"
 
     name: str
     before: str
     after: str
+    instead: str = "use another name for the new value"
 
 
 class BoolAsInt(Rewritable):

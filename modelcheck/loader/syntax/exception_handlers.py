@@ -15,12 +15,10 @@ and notes for which the process pass has marked a statement. The hooks are in
 from __future__ import annotations
 
 import ast
-from typing import Final, TypeVar
+from typing import Final
 
-from modelcheck.loader.syntax.traversal import unqualified_name
+from modelcheck.loader.syntax.traversal import located, unqualified_name
 from modelcheck.source.span import is_generated, origin_of
-
-_N = TypeVar("_N", bound=ast.AST)
 
 _HOOKS: Final = "__guards__"
 _CREATE_NO_GENERATOR: Final = ("require", "print")
@@ -34,7 +32,7 @@ def protect_guards(tree: ast.Module) -> ast.Module:
         while getattr(tree.body[start], "module", None) == "__future__":
             start += 1
         hooks = ast.ImportFrom("modelcheck.runtime", [ast.alias("failed_guards", _HOOKS)], 0)
-        tree.body.insert(start, _at(hooks, tree.body[start]))
+        tree.body.insert(start, located(hooks, tree.body[start]))
     return tree
 
 
@@ -50,7 +48,7 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
                 has_changed |= _rewrite(node, block)
             if isinstance(node, ast.stmt) and (classes := getattr(node, "handled_classes", None)):
                 check = ast.withitem(_hook("SingleBase", ast.Constant(classes)))
-                block[block.index(node)] = _at(ast.With([check], [node]), node)
+                block[block.index(node)] = located(ast.With([check], [node]), node)
                 has_changed = True
     return has_changed
 
@@ -59,7 +57,7 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
     match node:
         case ast.Expr(ast.Call(callee) as call) if _may_drop_generator(callee):
             name = ast.Constant(unqualified_name(callee) or "this")
-            node.value = _at(_hook("discard", call, name), call)
+            node.value = located(_hook("discard", call, name), call)
         case ast.ExceptHandler(ast.Attribute(ast.Name(name))) if not name.isidentifier():
             return False  # It belongs to a search, which raises the exception again.
         case ast.ExceptHandler():
@@ -72,26 +70,26 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
             hook.keywords.append(ast.keyword("handler", ast.Constant(handler)))
             if variable := vars(node).get("variable"):
                 hook.keywords.append(ast.keyword("variable", ast.Constant(variable)))
-            node.type = _at(hook, node.type or node)
+            node.type = located(hook, node.type or node)
         case ast.Pass() if note := getattr(node, "note", None):
             hook = _hook("note_raise", *map(ast.Constant, note))
-            block[block.index(node)] = _at(ast.Expr(hook), node)
+            block[block.index(node)] = located(ast.Expr(hook), node)
         case ast.Try(finalbody=[]) if is_generated(node):
             for handler in node.handlers:
                 position = map(ast.Constant, (node.lineno, node.col_offset))
                 hook = _hook("enter_handler", ast.Name("__name__", ast.Load()), *position)
-                handler.body = [_at(ast.Expr(hook), handler), *handler.body]
+                handler.body = [located(ast.Expr(hook), handler), *handler.body]
         case ast.FunctionDef() if hasattr(node, "is_throw"):
-            node.body = [_at(ast.With([ast.withitem(_hook("Throw"))], node.body), node)]
+            node.body = [located(ast.With([ast.withitem(_hook("Throw"))], node.body), node)]
         case ast.With():
             for item in node.items:
-                item.context_expr = _at(_hook("managed", item.context_expr), item.context_expr)
+                item.context_expr = located(_hook("managed", item.context_expr), item.context_expr)
         case ast.Try(finalbody=[first, *_]) | ast.TryStar(finalbody=[first, *_]):
             outer = f".try{node.lineno}"  # not an identifier, so no local has this name
             setup = ast.Assign([ast.Name(outer, ast.Store())], _hook("current_exception"))
-            block.insert(block.index(node), _at(setup, node))
+            block.insert(block.index(node), located(setup, node))
             cleanup = ast.withitem(_hook("Cleanup", ast.Name(outer, ast.Load())))
-            node.finalbody = [_at(ast.With([cleanup], node.finalbody), first)]
+            node.finalbody = [located(ast.With([cleanup], node.finalbody), first)]
         case _:
             return False
     return True
@@ -105,7 +103,3 @@ def _may_drop_generator(callee: ast.expr) -> bool:
 
 def _hook(name: str, *arguments: ast.expr) -> ast.Call:
     return ast.Call(ast.Attribute(ast.Name(_HOOKS, ast.Load()), name, ast.Load()), [*arguments], [])
-
-
-def _at(node: _N, location: ast.AST) -> _N:
-    return ast.fix_missing_locations(ast.copy_location(node, location))

@@ -278,9 +278,7 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
         return lower_record_constructor(callee, node, scope)
     if callee is getattr and len(node.args) > 1 and not isinstance(node.args[1], ast.Constant):
         hint = f"write `match {ast.unparse(node.args[1])}:`, with a `case` for each attribute"
-        raise LoweringError(
-            expressions.UnsupportedBuiltin(name, hint, span=scope.span(node), keeps_meaning=True)
-        )
+        raise LoweringError(expressions.UnsupportedBuiltin(name, hint, span=scope.span(node)))
     if callee is float and re.search(r"'[-+]?inf", text := ast.unparse(node), re.IGNORECASE):
         hint = suggest_integer(text)
         raise LoweringError(expressions.UnsupportedCall(name, hint, span=scope.span(node)))

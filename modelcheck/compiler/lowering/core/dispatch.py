@@ -191,6 +191,8 @@ def _not_a_condition_error(value: Expr, node: ast.expr) -> LoweringError:
             hint = "if the dict is a record, give each key its own type in a `typing.TypedDict`"
         case ast.GeneratorExp(), _:
             hint = "a generator is always true: without `all` or `any`, no element is tested"
+        case _, ty.UnionType() if truth_test(value) is None:
+            hint = "assign it to a local, and test that in an `isinstance` branch for each type"
         case _:
             pass
     return LoweringError(NotACondition(type_errors.format_type(value.type), hint, span=value.span))

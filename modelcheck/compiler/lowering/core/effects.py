@@ -86,6 +86,11 @@ def may_mutate(function: st.Function) -> bool:
     return _body_has_effect(function, count_guards=False)
 
 
+def return_in_loop(body: tuple[st.Stmt, ...]) -> st.Return | None:
+    loops = (node for node in walk(*body) if isinstance(node, st.For))
+    return next((node for node in walk(*loops) if isinstance(node, st.Return)), None)
+
+
 def may_return_alias(function: st.Function) -> bool:
     """Return whether a helper may return a mutable object of the state or of its arguments."""
     if function.result is None or not is_mutable_inside(function.result):

@@ -68,19 +68,31 @@ def type_mismatch_error(expected: Type, actual: Type, span: Span) -> typing.Type
     if _string_note(actual, expected):
         found = "one that is built from too many possible values"
         return typing.TypeMismatch("a string that is known in advance", found, "", span=span)
+    rewrite = _mismatch_rewrite(expected, actual)
     return typing.TypeMismatch(
         format_type(expected) + _string_note(expected, actual),
         format_type(actual),
-        _mismatch_hint(expected, actual),
+        rewrite or _mismatch_hint(expected, actual),
         span=span,
         is_mistake=_is_wrong_type(expected, actual),
-        keeps_meaning=isinstance(actual, ty.NoneType),
+        keeps_meaning=bool(rewrite),
     )
 
 
 def not_narrowed_error(value: Expr, needed: str) -> LoweringError:
     """Build the error for a union of which only some members have what is `needed`."""
     return LoweringError(typing.NotNarrowed(format_type(value.type), needed, span=value.span))
+
+
+def unordered_union_error(union: Type, whole: Type, span: Span) -> LoweringError:
+    """Build the error for ordering values of the type `whole`, which is or contains `union`."""
+    error = typing.NotNarrowed(format_type(union), "an order", span=span)
+    if _is_tuple_union(union):
+        error = replace(error, what="the same shape", instead="wrap each tuple in `tuple(...)`")
+    if union != whole:
+        hint = f"sort with a `key=` that narrows this part of {format_type(whole)}, or omits it"
+        error = replace(error, instead=f"{hint} if it never decides the order")
+    return LoweringError(error)
 
 
 def not_indexable_error(type_: Type, text: str, span: Span) -> typing.NotIndexable:
@@ -193,11 +205,27 @@ def operand_types_error(
     )
 
 
+def _mismatch_rewrite(expected: Type, actual: Type) -> str:
+    """Return a hint that keeps the meaning, or ""."""
+    if actual == ty.NONE:
+        return f"declare the type as `{format_type(expected)} | None`"
+    if isinstance(expected, ty.IntType) and isinstance(actual, ty.EnumType):
+        return "" if are_never_equal(expected, actual) else f"declare the type as `{actual.name}`"
+    if _is_tuple_union(actual) and ", ...]" in format_type(expected):
+        return "wrap it in `tuple(...)`, which gives all lengths one type"
+    if is_assignable(expected, actual) and " | " in format_type(actual):
+        return "if only that type occurs here, test it with `isinstance`, in an `assert` or `if`"
+    return ""
+
+
+def _is_tuple_union(type_: Type) -> bool:
+    members = union_members(type_)
+    return len(members) > 1 and all(collection_name(member) == "tuple" for member in members)
+
+
 def _mismatch_hint(expected: Type, actual: Type) -> str:
     wanted = next((member for member in union_members(expected) if member != ty.NONE), ty.NONE)
     match [wanted, actual]:
-        case _, ty.NoneType():
-            return f"declare the type as `{format_type(expected)} | None`"
         case ty.SetType(frozen=frozen), ty.MapType(key=ty.NeverType()):
             return f"write `{'frozenset' if frozen else 'set'}()`: `{{}}` is an empty dict"
         case ty.EnumType(name=name, members=members), _ if type(wanted) is ty.EnumType:

@@ -197,9 +197,7 @@ def _invalid_target_error(node: ast.expr, scope: Scope, verb: str) -> LoweringEr
                         hint = f"make the setter of `{node.attr}` a method, and call it"
                     elif is_plain_class(cls, scope.context):
                         hint = f"assign `self.{node.attr}` in `{owner.name}.__init__`"
-                    return LoweringError(
-                        InvalidAssignmentTarget(verb, hint, span=span, keeps_meaning=True)
-                    )
+                    return LoweringError(InvalidAssignmentTarget(verb, hint, span=span))
                 hint = f"the record is immutable: {_record_update_hint(node, scope)}"
                 is_mistake = isinstance(node.ctx, ast.Store) and not owner.mutable
                 return LoweringError(

@@ -213,9 +213,7 @@ def _may_take_callback(callee: ast.expr, scope: Scope) -> bool:
 def _method_as_value_error(node: ast.Attribute, scope: Scope) -> LoweringError:
     text, span = ast.unparse(node), scope.span(node)
     hint = f"call `{text}(...)` where it is needed; to choose a method, use `if` or `match`"
-    return LoweringError(
-        NotAValue(text, "a method", hint, span=span, is_mistake=False, keeps_meaning=True)
-    )
+    return LoweringError(NotAValue(text, "a method", hint, span=span, keeps_meaning=True))
 
 
 def is_old_self(node: ast.expr, scope: Scope) -> bool:

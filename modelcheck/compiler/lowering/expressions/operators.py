@@ -29,6 +29,7 @@ from modelcheck.compiler.lowering.core.type_errors import (
     operand_types_error,
     overlap_error,
     type_mismatch_error,
+    unordered_union_error,
 )
 from modelcheck.compiler.lowering.expressions import comprehensions, strings
 from modelcheck.compiler.lowering.expressions.collection_literals import check_hashable
@@ -528,9 +529,7 @@ def check_orderable(type_: Type, expr: Expr) -> None:
     match unorderable:
         case ty.UnionType():
             if any(unorderable_component(member) is None for member in union_members(unorderable)):
-                raise LoweringError(
-                    typing.NotNarrowed(format_type(unorderable), "an order", span=expr.span)
-                )
+                raise unordered_union_error(unorderable, type_, expr.span)
             hint = "compare with `==`"
         case ty.SortType(name=name):
             hint = f"`{name}` is symmetric: use `==`, or declare `class {name}(Ordered, size=...)`"

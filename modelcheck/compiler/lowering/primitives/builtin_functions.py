@@ -64,14 +64,13 @@ from modelcheck.runtime.iteration import iteration_keys, iteration_length
 from modelcheck.source.span import Span, is_generated
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
-    *(
-        (builtin, "")
-        for builtin in (float, iter, type, hash, id, round, hasattr, callable, vars, dir)
-    ),
+    *((builtin, "") for builtin in (float, hash, id, round, hasattr, callable, vars, dir)),
+    (iter, "if one loop consumes it, use the collection itself; otherwise keep an index"),
+    (type, "if no subclass of `C` occurs, write `isinstance(x, C)` for `type(x) is C`"),
     (print, "call it as a statement, with no `file` if that only goes to a log"),
     (input, "make it a parameter of an action: every value is explored"),
     (open, "make the input a parameter of an action"),
-    (getattr, "name the field: `self.field`"),
+    (getattr, "name the field: `x.field`, or `x.field if isinstance(x, C) else default`"),
     (setattr, "name the field: `self.field = ...`"),
     (eval, "write the expression itself"),
     (exec, "write the statements themselves"),
@@ -305,7 +304,7 @@ def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
         return ex.Convert(items, ty.MapType(items.type.key, items.type.value), span=span)
     types = item_types(element_type(items.type)) or ()
     if len(types) != 2 or isinstance(items.type, ty.BagType):  # noqa: PLR2004  # pairs
-        raise signature_error(node, scope, "dict(x), with a dict, a Map or pairs")
+        raise signature_error(node, scope, "{k: v for k, v in x} or dict(x), with one type of pair")
     key = ex.Local("the key", types[0], span=span)
     value = ex.Local("the value", types[1], span=span)
     collection_literals.check_hashable(key.type, "a key", items)

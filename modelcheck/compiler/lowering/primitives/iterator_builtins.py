@@ -14,7 +14,7 @@ from modelcheck.compiler.lowering.expressions import collection_literals
 from modelcheck.compiler.lowering.expressions.comprehensions import lower_iterable
 from modelcheck.compiler.lowering.primitives import key_functions
 from modelcheck.compiler.lowering.primitives.higher_order import as_generator_expression
-from modelcheck.compiler.lowering.resolution.name_resolution import lookup_qualified
+from modelcheck.compiler.lowering.resolution.name_resolution import MISSING, lookup_qualified
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import assignable_join, element_type
@@ -103,7 +103,10 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             pass
         case ast.Call() as source if _calls_generator_helper(source, scope):
             pass
-        case _:
+        case source:
+            if isinstance(source, ast.Call) and lookup_qualified(source.func, scope) is MISSING:
+                items, inline = f"iter(list({ast.unparse(source.func)}(...)))", f"`{usage}`"
+                usage = f"next({items}, ...), with a generator that may run to its end, or {inline}"
             raise arguments.signature_error(node, scope, usage)
     iterable = lower_iterable(source, scope)
     is_lazy = isinstance(iterable.type, IterableType) and not is_total(iterable)

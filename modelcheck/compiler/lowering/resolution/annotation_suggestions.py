@@ -6,7 +6,7 @@ import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from enum import Enum
+from enum import Enum, Flag
 from types import FunctionType
 from typing import (
     Any,
@@ -28,6 +28,7 @@ from modelcheck.lang import Map
 _REPLACEMENTS: Final[Mapping[object, str]] = {
     float: "compiled numbers are integers",
     complex: "compiled numbers are integers",
+    bytes: "if the values are only stored and compared, use `str`, with literals that have no `b`",
     type: "remove the annotation, or write `ClassVar[...]` around it",
     object: "use a concrete type",
     tuple: "add the type arguments: `tuple[T, U]`, or `tuple[T, ...]` for any number",
@@ -85,13 +86,15 @@ def suggest_annotation(annotation: object) -> str:
 
 
 def _enum_hint(enum: type[Enum]) -> str:
+    if issubclass(enum, Flag):
+        return f"derive it from `Enum`, and keep each combination in a `frozenset[{enum.__name__}]`"
     aliases = [name for name, member in enum.__members__.items() if member.name != name]
     if aliases:
         first = enum[aliases[0]].name
         return f"remove the alias `{aliases[0]}`, and write `{first}` in its place"
     if not enum.__members__:
         return "add at least one member"
-    return "flags, and enums with operators or another data type, are not compiled"
+    return "enums with operators or another data type are not compiled"
 
 
 def suggest_immutable_type(type_: Type) -> str:

@@ -710,6 +710,8 @@ def _unsupported_member(cls: type) -> tuple[str, str] | None:
 
 
 def _special_method_hint(name: str) -> str:
+    if name == "__iter__":
+        return "it defines `__iter__`: remove that, and loop over the underlying collection"
     return f"it defines `{name}`: rename that to `{name.strip('_')}`, and call it by name"
 
 

@@ -82,6 +82,9 @@ def _unknown_type_error(type_: Type, name: str | None, value: Expr) -> NeedsAnno
     reads = (x for x in walk(value) if isinstance(x, ex.Local | ex.FieldRead | ex.Attribute))
     is_derived = any(type_relations.is_partial_type(read.type) for read in reads)
     error = type_errors.missing_annotation_error(type_, name, value.span)
+    if isinstance(value, ex.Call) and not is_derived:
+        header = f"def {value.function.name.rpartition('.')[2]}(...) -> "
+        error = replace(error, example=header + error.example.split(": ")[-1], keeps_meaning=True)
     return replace(error, is_derived=is_derived)
 
 
