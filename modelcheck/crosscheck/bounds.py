@@ -41,8 +41,9 @@ class DeclaredBounds:
         self._annotations: dict[type, dict[str, PyObject]] = {}
 
     def annotations(self, cls: type) -> dict[str, PyObject]:
+        """Return those annotations of a class that may restrict a value."""
         if cls not in self._annotations:
-            found = self._annotations[cls] = dict[str, PyObject]()
+            found: dict[str, PyObject] = {}
             for base in reversed(cls.__mro__):
                 scope = unambiguous_names(base, self._namespaces.get(base.__module__, {}))
                 for name, raw in raw_annotations(base).items():
@@ -50,6 +51,7 @@ class DeclaredBounds:
                     found[name] = text
                     with suppress(Exception):  # It is evaluated already, or cannot be.
                         found[name] = eval(text, scope)  # noqa: S307  # the user's annotation
+            self._annotations[cls] = {name: x for name, x in found.items() if _may_restrict(x)}
         return self._annotations[cls]
 
     def admits(self, hint: PyObject, obj: PyObject) -> bool:
@@ -71,6 +73,11 @@ class DeclaredBounds:
         if origin is tuple and ... not in arguments:
             return all(map(self.admits, arguments, obj))
         return origin not in _COLLECTIONS or all(self.admits(arguments[0], item) for item in obj)
+
+
+def _may_restrict(hint: PyObject) -> bool:
+    is_bound = type(hint).__module__ == "annotated_types" or get_origin(hint) is Literal
+    return is_bound or is_typeddict(hint) or any(map(_may_restrict, get_args(hint)))
 
 
 def _meets(obj: PyObject, bound: object) -> bool:

@@ -152,9 +152,14 @@ def _find_decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]
 
 def _find_decorated_local_functions(module: UserModule) -> Iterator[Diagnostic]:
     """Diagnose an action or claim within a function that, unlike a factory, never uses it."""
-    for outer in (node for node in walk(module.tree) if isinstance(node, ast.FunctionDef)):
+    scopes: list[ast.Module | ast.ClassDef | ast.FunctionDef] = [module.tree]
+    for outer in scopes:  # grows during iteration
         for inner in scope_statements(outer.body):
+            if isinstance(inner, (ast.ClassDef, ast.FunctionDef)):
+                scopes.append(inner)
             if not isinstance(inner, ast.FunctionDef) or not inner.decorator_list:
+                continue
+            if not isinstance(outer, ast.FunctionDef):
                 continue
             has_role = module.api.resolve(decorator_callee(inner.decorator_list[0])) in ROLES
             if has_role and {inner.name, "locals"}.isdisjoint(all_names(outer)):

@@ -93,13 +93,14 @@ def annotation_scope(
     if not isinstance(cls, type):
         return names
     annotations = raw_annotations(cls)
-    below = {*dropwhile(member.__ne__, vars(cls)), *dropwhile(member.__ne__, annotations)}
     for name, value in vars(cls).items():
+        if isinstance(value, FunctionType) or name.endswith("__"):  # most members
+            continue
         if hasattr(type(value), "__get__") or name in vars(builtins):
             continue
         if name not in names:
             names[name] = value
-        elif name not in below:
+        elif all(name not in dropwhile(member.__ne__, order) for order in (vars(cls), annotations)):
             is_constant = name not in annotations or _QUALIFIER.match(str(annotations[name]))
             if is_constant or (name.isupper() and type(value) is type(names[name])):
                 names[name] = value

@@ -154,6 +154,12 @@ class ClassBody:
         """The last `def` of each name."""
         return {node.name: node for node in self.statements if isinstance(node, ast.FunctionDef)}
 
+    @cached_property
+    def conditional_definitions(self) -> list[ast.FunctionDef]:
+        """The `def`s that `definitions` lacks, such as those under an `if`."""
+        nodes = (x for x in scope_statements(self.node.body) if isinstance(x, ast.FunctionDef))
+        return [node for node in nodes if self.definitions.get(node.name) is not node]
+
     @property
     def annotation_spans(self) -> dict[str, Span]:
         """Where each annotated attribute is declared."""
@@ -229,10 +235,10 @@ class Declaration:
             node = body.definitions.get(name)
             if node is None and (found := site.definition_of(function)):
                 node = found[0]  # a mangled name, or a function from elsewhere in the module
-            elif node is not None and (found := site.definition_of(_unwrapped(function))):
-                is_another = found[0] is not node and found[0].name == name
-                if is_another and found[0] in scope_statements(body.node.body):
-                    node = found[0]  # a redefinition under an `if`
+            elif node is not None and body.conditional_definitions:
+                found = site.definition_of(_unwrapped(function))
+                if found and found[0].name == name and found[0] in body.conditional_definitions:
+                    node = found[0]
             if node is not None:
                 methods[name] = Method(
                     self.path,
