@@ -59,12 +59,12 @@ def _main(listed: str, specs: str) -> NoReturn:
         names: Sequence[str],
         timeout_s: float | None,
         for_all: tuple[str, ...],
-        cross_check: int | None,
+        *options,
     ) -> manifest_proofs.Reproof:
         for proof in certified:
             if proof.covers(spec, names, for_all):
                 return manifest_proofs.Reproof(frozenset(names), {}, (*proof.unchecked_axioms,))
-        return reprove(spec, names, timeout_s, for_all, cross_check)
+        return reprove(spec, names, timeout_s, for_all, *options)
 
     manifest_proofs.reprove = reprove_unless_certified
     sys.argv = ["mc", "gate", specs, "--fresh"]
