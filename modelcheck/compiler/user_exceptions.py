@@ -47,7 +47,7 @@ def lower_user_try(
     """
     context, before = scope.context, flow.save_flow_state(scope)
     outer, functions = context.caught, context.functions
-    # Helpers are lowered anew, with each call that may raise in a statement of its own.
+    # Helpers are lowered again, with each call that may raise in a statement of its own.
     context.functions = {}
     context.caught = sum(caught.values(), outer)
     try:
