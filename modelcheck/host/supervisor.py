@@ -163,7 +163,8 @@ class Child(Generic[_T]):
         self.kept: list[object] = []
         """What the child has passed to `keep` since its last result."""
         self.connection: _Connection
-        self.connection, child_end = Pipe()
+        with interrupts.current_latch().critical_section():
+            self.connection, child_end = Pipe()
         self._process: _ForkedProcess | subprocess.Popen[bytes]
         _flush_streams()
         with child_end:
@@ -400,12 +401,21 @@ class _ForkedProcess:
     def __init__(self, main: Callable[[], NoReturn]) -> None:
         parent = os.getpid()
         self._exit_code: int | None = None
-        self.pid = os.fork()
-        if self.pid == 0:
-            try:
+        self.pid = 0
+        try:
+            # An at-fork handler would swallow the interrupt, and that of `logging` keep its lock.
+            with interrupts.current_latch().critical_section():
+                self.pid = os.fork()
+            if self.pid == 0:
                 _die_with_parent(parent)
                 main()
-            finally:
+        except KeyboardInterrupt:
+            if self.pid:
+                self.kill()
+                self.wait()
+            raise
+        finally:
+            if os.getpid() != parent:
                 os._exit(1)
 
     def poll(self) -> int | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 from collections.abc import Callable, Iterator
@@ -14,6 +15,8 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.crosscheck.sampling import Sampler
+from modelcheck.host import supervisor
+from modelcheck.host.interrupts import latch_interrupts
 
 ROOT = Path(__file__).parents[3]
 RING = """\
@@ -97,9 +100,9 @@ def test_an_interrupt_at_any_call_is_reported(
     ring: str, words: Callable[[str], list[str]], capsys: pytest.CaptureFixture[str]
 ) -> None:
     args = words(ring)
-    for _ in range(3):  # warm up, so that one-time work is not counted
-        run(args)
-    calls = count_calls(args)
+    run(args)
+    # The least count has no one-time work, and the fewest polls of a child that the load delays.
+    calls = min(count_calls(args) for _ in range(3))
     capsys.readouterr()
     modules = {*sys.modules}
     for fraction in (0.1, 0.35, 0.6, 0.85):
@@ -122,6 +125,25 @@ def test_an_interrupt_that_a_finaliser_swallows_during_the_cross_check_is_report
     monkeypatch.setattr(Sampler, "run", swallow_interrupt)
     assert run(["check", ring, "--engine", "python"]) == 20
     assert "interrupted" in capsys.readouterr().out
+
+
+def test_an_interrupt_during_a_fork_leaves_no_child(monkeypatch):
+    fork, children = os.fork, []
+
+    def interrupted_fork():
+        pid = fork()
+        if pid:
+            children.append(pid)
+            with suppress(KeyboardInterrupt):  # as in a handler of `os.register_at_fork`
+                signal.raise_signal(signal.SIGINT)
+        return pid
+
+    monkeypatch.setattr(os, "fork", interrupted_fork)
+    monkeypatch.setattr(supervisor, "can_fork", lambda: True)
+    with latch_interrupts(), pytest.raises(KeyboardInterrupt):
+        supervisor.Child(lambda _: ())
+    with pytest.raises(ChildProcessError):
+        os.waitpid(children[0], os.WNOHANG)
 
 
 PIGEONHOLE = """\
