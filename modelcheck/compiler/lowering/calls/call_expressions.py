@@ -282,6 +282,9 @@ def _lower_global_call(node: ast.Call, callee: object, scope: Scope, expected: T
     if callee is float and re.search(r"'[-+]?inf", text := ast.unparse(node), re.IGNORECASE):
         hint = suggest_integer(text)
         raise LoweringError(expressions.UnsupportedCall(name, hint, span=scope.span(node)))
+    if callee is getattr and node.args[2:]:
+        hint = "name the field: `x.field if isinstance(x, C) else default`"
+        raise LoweringError(expressions.UnsupportedBuiltin(name, hint, span=scope.span(node)))
     for builtin, hint in UNSUPPORTED_BUILTINS:
         if callee is builtin:
             raise LoweringError(expressions.UnsupportedBuiltin(name, hint, span=scope.span(node)))

@@ -70,7 +70,7 @@ UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     (print, "call it as a statement, with no `file` if that only goes to a log"),
     (input, "make it a parameter of an action: every value is explored"),
     (open, "make the input a parameter of an action"),
-    (getattr, "name the field: `x.field`, or `x.field if isinstance(x, C) else default`"),
+    (getattr, "name the field: `x.field`"),
     (setattr, "name the field: `self.field = ...`"),
     (eval, "write the expression itself"),
     (exec, "write the statements themselves"),
