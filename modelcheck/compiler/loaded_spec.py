@@ -52,6 +52,8 @@ class LoadedSpec:
     """Each `try` that is presumed to catch nothing: the IR has an evaluation error instead."""
     is_speculative: bool = False
     """Whether its types hold only if the presumptions of `runner.speculation` do."""
+    is_newly_compiled: bool = False
+    """Whether it is known to need a lowering that release 0.3.0 lacks."""
     field_hints: Mapping[str, TypeHint] = field(default_factory=dict[str, "TypeHint"], repr=False)
     """The hints of the compiled fields that have bounds beyond their types."""
     argument_hints: Mapping[str, Mapping[int, TypeHint]] = field(default_factory=dict, repr=False)

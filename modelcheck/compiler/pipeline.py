@@ -297,6 +297,9 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         searches=searches,
         omitted_handlers=context.omitted_handlers,
         is_speculative=is_speculative,
+        is_newly_compiled=inference.extensions >= Extensions.OBJECTS
+        or inference.has_class_features
+        or any(target.is_newly_compiled for _, target in refined),
     )
     needs_checks = context.may_need_bound_checks or any(target.field_hints for _, target in refined)
     if needs_checks and not loaded.omits_bound_checks:

@@ -372,27 +372,9 @@ class _Comparison:
                 yield self.unmet("dead", name, f"it is taken {action.taken:,} times")
 
 
-def unrecorded_vacuity(expected: Expectation, actual: ActualResult) -> list[str]:
-    """Return the vacuous claims that a manifest omits if it was written on the Python tier.
-
-    A manifest does not name its tier, but only a compiled spec has `orbits` or `proved`.  If all
-    its counts still match, the claims were vacuous already when it was written.
-    Requires: the digest of the claims matches.
-    """
-    if expected.distinct is None or expected.orbits is not None or expected.proved:
-        return []
-    if any(_count_mismatches(expected, actual)):
-        return []
-    has_finals = bool(actual.module.claims_of_kind(ClaimKind.FINAL))
-    listed = {*(expected.untested or ()), *(expected.vacuous or ())}
-    names: dict[str, None] = {}
-    for entry in actual.unreduced.untested:
-        is_compared = (
-            expected.vacuous if entry.is_vacuous_liveness else expected.untested
-        ) is not None
-        if is_compared and entry.needs_compiled_spec(has_finals=has_finals):
-            names[entry.name] = None
-    return [name for name in names if name not in listed]
+def has_same_counts(expected: Expectation, actual: ActualResult) -> bool:
+    """Return whether the manifest has counts, and they all match."""
+    return expected.distinct is not None and not any(_count_mismatches(expected, actual))
 
 
 def untested_names(result: Result) -> tuple[str, ...]:

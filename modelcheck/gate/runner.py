@@ -253,7 +253,7 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     actual = comparison.ActualResult(
         job.spec, unreduced.module, unreduced.result, orbits, job.command, is_partial
     )
-    if job.claims is not None and not job.diagnostics:
+    if (job.claims is not None or spec.loaded.is_newly_compiled) and not job.diagnostics:
         expected, differences = allow_for_python_tier(expected, spec, actual, limits, workers)
         notes += differences
     mismatches = comparison.find_mismatches(expected, actual)

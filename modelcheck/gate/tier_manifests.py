@@ -10,18 +10,13 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.gate import comparison
 from modelcheck.host.overrun import postpone_deadline
+from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
-from modelcheck.runner.engine_selection import (
-    search_and_cross_check,
-)
+from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.speculation import with_presumed_copies
-from modelcheck.semantics.results.verdict import (
-    Limits,
-    Result,
-    Statistics,
-)
+from modelcheck.semantics.results.verdict import Limits, Result, Statistics
 from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import quote_names
@@ -38,15 +33,21 @@ def allow_for_python_tier(
 ) -> tuple[Expectation, list[str]]:
     """Return the expectation with the differences that the tier explains, and a note on each.
 
-    Requires: the digest of the claims matches.
+    A manifest does not name its tier, but only a compiled spec has `orbits` or `proved`.
+    Requires: the digest of the claims matches, or there is none and the spec is newly compiled.
     """
     notes: list[str] = []
+    if expected.orbits is not None or expected.proved or spec.loaded.reasons:
+        return expected, notes
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
         notes.append(
             f"`{actual.spec}` now compiles to other counts; `mc gate --write` records them"
         )
-    if unrecorded := comparison.unrecorded_vacuity(expected, actual):
+    # Equal counts suggest that the vacuity is as old as the manifest.  A short one has no counts.
+    is_excused = expected.is_brief and spec.loaded.is_newly_compiled
+    unrecorded = _unrecorded_vacuity(expected, actual)
+    if unrecorded and (is_excused or comparison.has_same_counts(expected, actual)):
         if expected.untested is None:
             expected = replace(expected, vacuous=(*(expected.vacuous or ()), *unrecorded))
         else:  # This key may list both kinds.
@@ -56,6 +57,21 @@ def allow_for_python_tier(
             "compiled spec reveals; `mc gate --write` records that"
         )
     return expected, notes
+
+
+def _unrecorded_vacuity(expected: Expectation, actual: comparison.ActualResult) -> list[str]:
+    """Return the vacuous claims that a manifest omits if it was written on the Python tier."""
+    has_finals = bool(actual.module.claims_of_kind(ClaimKind.FINAL))
+    compared = [
+        entry
+        for entry in actual.unreduced.untested
+        if (expected.vacuous if entry.is_vacuous_liveness else expected.untested) is not None
+    ]
+    on_tier = {x.name for x in compared if not x.needs_compiled_spec(has_finals=has_finals)}
+    names = [*dict.fromkeys(entry.name for entry in compared if entry.name not in on_tier)]
+    # A manifest that lists one of them was written for the compiled spec.
+    listed = {*(expected.untested or ()), *(expected.vacuous or ())}
+    return names if listed.isdisjoint(names) else []
 
 
 def _with_counts(expected: Expectation, found: Statistics) -> Expectation:
@@ -71,10 +87,9 @@ def _has_counts_of_tier(
     which their keys tell apart.
     """
     loaded, recorded = spec.loaded, expected.distinct or 0
-    may_be_of_tier = expected.orbits is None and not expected.proved and not loaded.reasons
     found = result.statistics.distinct
     may_explain = found < recorded or (0 < recorded < found and saves_references(loaded.module))
-    if may_be_of_tier and result.cutoff is None and may_explain:
+    if result.cutoff is None and may_explain:
         engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
         engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
         options = Options(replace(limits, states=recorded + 1), keep_going=True)
@@ -89,5 +104,6 @@ def _has_counts_of_tier(
         with suppress(SpecError, ConfigError):
             again = with_presumed_copies(search)
             agrees = comparison.violation_lengths(again) == comparison.violation_lengths(result)
-            return agrees and _with_counts(expected, again.statistics) == expected
+            has_counts = _with_counts(expected, again.statistics) == expected
+            return again.cutoff is None and agrees and has_counts
     return False

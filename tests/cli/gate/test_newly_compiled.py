@@ -74,3 +74,51 @@ def test_the_larger_counts_of_the_tier_pass_while_they_are_true(tmp_path, monkey
     assert run(["gate", "."]) == 0
     assert run(["gate", ".", "--write", "--yes"]) == 0
     assert "distinctStates = 8\n" in Path("table.toml").read_text()  # sets of keys
+
+
+# Release 0.3.0 runs these on the Python tier, where they pass with SHORT.
+WITH_CLASS = (
+    COMPILED.replace("(self.n + 1) % 3", "Step(self.n).n")
+    + """\
+from dataclasses import dataclass
+@dataclass
+class Step:
+    n: int
+    def __post_init__(self):
+        self.n = (self.n + 1) % 3
+"""
+)
+WITH_GENERATOR = (
+    COMPILED.replace("(self.n + 1)", "sum(self.terms())")
+    + """\
+    def terms(self):
+        n = self.n
+        yield n
+        n = 1
+        yield n
+"""
+)
+SHORT = 'holds = ["even_if_large"]\nuntested = []\n'
+
+
+def gate(folder, text, manifest):
+    (folder / "wheel.py").write_text(text)
+    (folder / "wheel.toml").write_text(manifest)
+    return run(["gate", str(folder)])
+
+
+@pytest.mark.parametrize("text", [WITH_CLASS, WITH_GENERATOR], ids=["class", "generator"])
+def test_a_short_manifest_passes_with_a_note_if_its_spec_is_newly_compiled(text, tmp_path, capsys):
+    assert gate(tmp_path, text, SHORT) == 0
+    assert "nothing exercises `even_if_large`" in " ".join("".join(capsys.readouterr()).split())
+
+
+def test_a_short_manifest_fails_if_its_spec_was_always_compiled(tmp_path):
+    assert gate(tmp_path, COMPILED, SHORT) == 14
+
+
+def test_a_manifest_that_lists_what_only_the_compiler_finds_must_list_it_all(tmp_path, capsys):
+    claim = "    @invariant\n    def other(self):\n        return self.n < 7 or self.n == 8\n"
+    manifest = 'holds = ["even_if_large", "other"]\nuntested = ["other"]\n'
+    assert gate(tmp_path, WITH_GENERATOR + claim, manifest) == 14
+    assert "no state exercises `even_if_large`" in "".join(capsys.readouterr())
