@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
@@ -81,9 +81,13 @@ def frame_label(type_name: str) -> str | None:
     """Return the label in the class name of a process's frame, or `None` for another class."""
     if (match := _FRAME_NAME.search(type_name)) is None:
         return None
-    if not match[1].startswith("0"):
-        return match[1]
-    return re.sub(r"X([0-9a-f]+)X", lambda x: chr(int(x[1], 16)), match[1][1:].replace("_", " "))
+    return _unmangle(match[1])
+
+
+def _unmangle(word: str) -> str:
+    if not word.startswith("0"):
+        return word
+    return re.sub(r"X([0-9a-f]+)X", lambda x: chr(int(x[1], 16)), word[1:].replace("_", " "))
 
 
 def format_label(label: str) -> str:
@@ -137,6 +141,35 @@ def local_query(attribute: str) -> tuple[str | None, int]:
 def format_selector(name: str) -> str:
     """Format the selector of a record field or tuple item: `.voter` or `[0]`."""
     return f"[{name}]" if name.isdecimal() else f".{name}"
+
+
+REFERENCE_PREFIX: Final = "ref__"
+"""That of the name of a record that a frame saves for an object: the keys of its place."""
+_KEY: Final = "1"
+
+
+def reference_name(path: Iterable[str | None], taken: Container[str]) -> str:
+    """Return a new name for the references to a path of attributes and keys (`None`).
+
+    `nodes[_].log[_]` becomes `ref__nodes__1__log`: trailing keys need no mark.
+    """
+
+    def word(step: str) -> str:
+        is_plain = step.isidentifier() and "__" not in f"{step}_" and step.lstrip("_") != "at"
+        return step if is_plain else mangle_label(step)  # `__at__` would make it a frame
+
+    name = REFERENCE_PREFIX + "__".join(_KEY if step is None else word(step) for step in path)
+    name = re.sub(f"(__{_KEY})+$", "", name)
+    while name in taken:
+        name += f"__{_KEY}"
+    return name
+
+
+def _format_reference(reference: Record) -> str:
+    root, *steps = reference.type_name.removeprefix(REFERENCE_PREFIX).split("__")
+    keys = (f"[{format_value(key)}]" for key in reference.values)
+    parts = [next(keys, "") if step == _KEY else format_selector(_unmangle(step)) for step in steps]
+    return "".join((_unmangle(root), *parts, *keys))
 
 
 def make_tuple_value(values: tuple[Value, ...]) -> Record:
@@ -299,6 +332,8 @@ def format_value(value: Value) -> str:
             return format_value(MapValue(zip(names, values, strict=True)))
         case Record(type_name) if is_frame(type_name):
             return format_frame(value)
+        case Record(type_name) if type_name.startswith(REFERENCE_PREFIX):
+            return _format_reference(value)
         case Record(type_name, _, values):
             name = "" if is_tuple(type_name) else type_name
             return f"{name}({', '.join(map(format_value, values))})"

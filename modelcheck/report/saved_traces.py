@@ -18,11 +18,10 @@ from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import walk
 from modelcheck.ir.tuple_values import has_variadic_tuple
 from modelcheck.ir.types import Type
-from modelcheck.ir.values import Atom, Value
+from modelcheck.ir.values import REFERENCE_PREFIX, Atom, Value
 from modelcheck.report import errors
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import DecodeError, decode, describe_json, encode
-from modelcheck.semantics.saved_references import REFERENCE_PREFIX
 from modelcheck.semantics.trace import Binding, ProjectedStep, State, Step, Trace
 from modelcheck.source.decoding import is_json_list, is_json_object
 from modelcheck.source.diagnostic import ConfigError

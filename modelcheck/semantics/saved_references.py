@@ -11,16 +11,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from operator import attrgetter
-from typing import Any, ClassVar, Final, NamedTuple, TypeAlias
+from typing import Any, ClassVar, NamedTuple, TypeAlias
 
 from modelcheck.ir.module import Module
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import MapType, RecordType
+from modelcheck.ir.values import REFERENCE_PREFIX
 
 _Object: TypeAlias = Any
-
-REFERENCE_PREFIX: Final = "ref__"
-"""That of the name of each subclass of `SavedReference`."""
 
 
 class AccessPath(NamedTuple):

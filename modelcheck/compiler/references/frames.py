@@ -29,8 +29,9 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.module import Typed
 from modelcheck.ir.traversal import expand_statements, map_parts
 from modelcheck.ir.type_relations import is_consistent, union_members
+from modelcheck.ir.values import reference_name, written_name
 from modelcheck.passes.simplify import FALSE, TRUE
-from modelcheck.semantics.saved_references import REFERENCE_PREFIX, AccessPath, SavedReference
+from modelcheck.semantics.saved_references import AccessPath, SavedReference
 
 Slot: TypeAlias = tuple[str, str]
 """The name of a frame's class, and one of its attributes."""
@@ -217,9 +218,9 @@ class KeyedFrames:
             keys.append(key)
             fields.append((f"key{number}" if number > 1 else "key", type_))
         if path not in self.records:
-            name = REFERENCE_PREFIX + "_".join(filter(None, (*path.root.split("."), *path.steps)))
-            if not name.isidentifier() or any(x.name == name for x in self.records.values()):
-                name = f"{REFERENCE_PREFIX}{len(self.records)}"
+            root = written_name(path.root) if path.is_local else path.root
+            taken = {record.name for record in self.records.values()}
+            name = reference_name((*root.split("."), *path.steps), taken)
             self.records[path] = ty.RecordType(name, (*fields,), by_class=True, ordered=False)
             self.places[path] = place
         return ex.MakeRecord((*keys,), self.records[path], span=place.span)

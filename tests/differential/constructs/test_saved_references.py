@@ -15,6 +15,7 @@ from support.python_tier import PRELUDE, check
 from modelcheck.cli.main import run
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.python.transition_system import successors
+from modelcheck.ir.values import Record, format_value, reference_name
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.runner.speculation import FIRST_INTEGERS
@@ -245,3 +246,32 @@ def test_a_manifest_with_the_other_counts_of_the_python_tier_passes_with_a_note(
         assert run(["gate", "--write", "--yes", str(spec)]) == 0
     assert run(["gate", "--fresh", str(spec)]) == 0
     assert "now compiles" in "".join(capsys.readouterr())
+
+
+def test_a_trace_shows_a_held_object_as_its_place(tmp_path, capsys):
+    spec, page = tmp_path / "spec.py", tmp_path / "trace.html"
+    spec.write_text(PRELUDE + spec_text("box = self.table[0]" + USE, "pass"), "utf-8")
+    run(["check", str(spec)])
+    run(["check", str(spec), "--report", "html", "-o", str(page)])
+    for output in (capsys.readouterr().out, page.read_text("utf-8")):
+        assert "box=table[0]" in output
+        assert "ref__" not in output
+
+
+@pytest.mark.parametrize(
+    ("steps", "keys", "text"),
+    [
+        (["main"], (), "main"),
+        (["_open_carts", None], ("a",), '_open_carts["a"]'),
+        (["nodes", None, "_log", None, None], (1, 2, 3), "nodes[1]._log[2][3]"),
+        (["pair", "1", None], (0,), "pair[1][0]"),
+        (["_S__x", "at", "in_", None, "b"], (0,), "_S__x.at.in_[0].b"),
+    ],
+)
+def test_the_name_of_a_reference_determines_its_place(steps, keys, text):
+    first = reference_name(steps, ())
+    second = reference_name(steps, {first})
+    assert first != second
+    for name in (first, second):
+        assert name.isidentifier()
+        assert format_value(Record(name, ("key",) * len(keys), keys)) == text
