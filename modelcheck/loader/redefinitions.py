@@ -152,10 +152,10 @@ def _find_decorated_module_functions(module: UserModule) -> Iterator[Diagnostic]
 
 def _find_decorated_local_functions(module: UserModule) -> Iterator[Diagnostic]:
     """Diagnose an action or claim within a function that, unlike a factory, never uses it."""
-    scopes: list[ast.Module | ast.ClassDef | ast.FunctionDef] = [module.tree]
+    scopes: list[ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef] = [module.tree]
     for outer in scopes:  # grows during iteration
         for inner in scope_statements(outer.body):
-            if isinstance(inner, (ast.ClassDef, ast.FunctionDef)):
+            if isinstance(inner, (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)):
                 scopes.append(inner)
             if not isinstance(inner, ast.FunctionDef) or not inner.decorator_list:
                 continue

@@ -94,7 +94,7 @@ def annotation_scope(
         return names
     annotations = raw_annotations(cls)
     for name, value in vars(cls).items():
-        if isinstance(value, FunctionType) or name.endswith("__"):  # most members
+        if isinstance(value, FunctionType):  # most members
             continue
         if hasattr(type(value), "__get__") or name in vars(builtins):
             continue
