@@ -108,8 +108,8 @@ class ArgumentGuesser:
             if v != plain.OPAQUE and not (has_identity and isinstance(v, plain.Record))
         ]
         # A named tuple equals one of another class, but a guard offers only those of the type.
-        named = {(v, v.type_name) for v, _ in live.parts if isinstance(v, plain.NamedItems)}
-        rivals = {v for v, type_name in named if type_name not in classes}
+        named = [v for v, _ in live.parts if type(v) is plain.NamedItems]
+        rivals = {v for v in named if v.type_name not in classes}
         return [v for v in pool if v not in rivals]
 
 

@@ -80,7 +80,7 @@ def drop_zero_counts(objects: Iterable[PyObject]) -> None:
 
 def rewrite(tree: ast.Module) -> ast.Module:
     """Route iteration and `while` conditions through `Hooks`, in place."""
-    for node in [*ast.walk(tree)]:
+    for node in [x for x in ast.walk(tree) if type(x) not in (ast.Name, ast.Load)]:
         defer_subsets(node)  # only for speed
         match node:
             case ast.For() | ast.comprehension():
@@ -125,6 +125,8 @@ class Hooks:
     def ordered(self, iterable: PyObject) -> PyObject:
         """Return the members of a set or `Map` in canonical order, and anything else as it is."""
         cls = class_of(iterable)
+        if cls is tuple or cls is list:  # most calls
+            return iterable
         if cls is set or cls is frozenset:
             members = in_order(iterable)
             is_unsorted = members is iterable and len(members) > 1

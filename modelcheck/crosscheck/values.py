@@ -93,6 +93,7 @@ class Reader:
 
     def __init__(self) -> None:
         self.parts: list[tuple[Plain, PyObject]] = []
+        self._elements: dict[int, Element] = {}  # by `id`; `parts` keeps the objects alive
         self._is_opaque = False
 
     def read_field(self, obj: object) -> Plain:
@@ -107,7 +108,8 @@ class Reader:
     def read(self, obj: PyObject) -> Plain:
         """Return the plain value of `obj`."""
         cls = class_of(obj)
-        value = obj if cls in _SCALARS else self._read_compound(obj, cls)
+        known = self._elements.get(id(obj))
+        value = obj if cls in _SCALARS else known or self._read_compound(obj, cls)
         self._is_opaque |= value is OPAQUE
         self.parts.append((value, obj))
         return value
@@ -115,7 +117,7 @@ class Reader:
     def _read_compound(self, obj: PyObject, cls: type[PyObject]) -> Plain:
         read = self.read
         if issubclass(cls, Sort):
-            return Element(cls.__name__, repr(obj))
+            return self._elements.setdefault(id(obj), Element(cls.__name__, repr(obj)))
         if cls is set or cls is frozenset:
             members = frozenset(map(read, obj))
             return members if len(members) == len(obj) else OPAQUE

@@ -49,6 +49,8 @@ def place_of(value: _Any) -> Place:
     """
     if isinstance(value, Sort):
         return (3, type(value).__name__, value.index)
+    if type(value) is int:
+        return (2, value)
     if is_a(value, tuple) and not is_a(value, VariadicTuple):
         if hasattr(value, "_fields"):
             return (4, type(value).__name__, *map(place_of, value))

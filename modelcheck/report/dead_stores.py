@@ -94,6 +94,8 @@ def dead_store_targets(function: ast.FunctionDef) -> list[ast.Name]:
 
     Exempt are names that start with `_`, unpacked tuples, and defaults that are overwritten.
     """
+    if all(isinstance(statement, (ast.Expr, ast.Return)) for statement in function.body):
+        return []  # most claims
     liveness = _Liveness()
     liveness.live_before_block(function.body, frozenset(), frozenset())
     stores = sorted(liveness.is_live, key=lambda store: store.lineno)

@@ -181,14 +181,14 @@ class ClassBody:
         """Yield the assignments to attributes of `self` in a method, in source order."""
         if is_a(vars(self.cls).get(method.name), (staticmethod, classmethod)):
             return
+        targets = [node for node in _self_attributes(method) if isinstance(node.ctx, ast.Store)]
         statements = {
             node.targets[0] if isinstance(node, ast.Assign) else node.target: node
-            for node in walk(method)
-            if isinstance(node, ast.Assign | ast.AnnAssign)
+            for node in (walk(method) if targets else ())
+            if isinstance(node, (ast.Assign, ast.AnnAssign))
         }
-        for node in _self_attributes(method):
-            if isinstance(node.ctx, ast.Store):
-                yield Store(self, method, node, statements.get(node))
+        for node in targets:
+            yield Store(self, method, node, statements.get(node))
 
 
 @dataclass(eq=False)

@@ -90,6 +90,8 @@ def canonicalise_iteration(tree: _N) -> _N:
         rewrite_search(search, _search_hook)
     has_while = False
     for node in walk(tree):
+        if type(node) in (ast.Name, ast.Attribute, ast.Constant):  # most nodes
+            continue
         defer_subsets(node)
         match node:
             case ast.While():

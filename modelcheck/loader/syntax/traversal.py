@@ -8,7 +8,7 @@ from copy import deepcopy
 from functools import cache, lru_cache
 from typing import Any, Final, TypeGuard, TypeVar
 
-from modelcheck.lang.order import is_a
+from modelcheck.lang.order import class_of
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -21,13 +21,14 @@ _LEAF_FIELDS: Final = frozenset(
 )
 """AST fields that hold no child nodes, and `ctx`, whose nodes are skipped."""
 
+_WITHOUT_BLOCKS: Final = frozenset({ast.Assign, ast.AnnAssign, ast.Expr, ast.FunctionDef})
+"""The commonest statements that have no block in the enclosing scope."""
+
 
 def walk(tree: ast.AST) -> list[ast.AST]:
     """Return all nodes in the order of `ast.walk`, three times as fast, without `ctx` nodes."""
     nodes = [tree]
-    for node in nodes:  # the list is the BFS queue
-        if names := _child_fields(type(node)):
-            _append_children(node, names, nodes)
+    _append_children(nodes, nodes)  # the list is the BFS queue
     return nodes
 
 
@@ -157,19 +158,20 @@ def returned_values(definition: ast.FunctionDef) -> Iterator[ast.expr]:
 def child_nodes(node: ast.AST) -> list[ast.AST]:
     """Return the direct children of `node`, without `ctx` nodes."""
     children: list[ast.AST] = []
-    _append_children(node, _child_fields(type(node)), children)
+    _append_children([node], children)
     return children
 
 
-def _append_children(node: ast.AST, names: tuple[str, ...], nodes: list[ast.AST]) -> None:
-    for name in names:
-        value: Any = getattr(node, name, None)  # Any: a node, a list of any items, or a scalar
-        if is_a(value, list):
-            for item in value:
-                if isinstance(item, ast.AST):
-                    nodes.append(item)  # noqa: PERF401  # a comprehension costs a call
-        elif isinstance(value, ast.AST):
-            nodes.append(value)
+def _append_children(parents: list[ast.AST], nodes: list[ast.AST]) -> None:
+    for node in parents:
+        for name in _child_fields(type(node)):
+            value: Any = getattr(node, name, None)  # Any: a node, a list of any items, or a scalar
+            if class_of(value) is list:
+                for item in value:
+                    if isinstance(item, ast.AST):
+                        nodes.append(item)  # noqa: PERF401  # a comprehension costs a call
+            elif isinstance(value, ast.AST):
+                nodes.append(value)
 
 
 @cache
@@ -191,8 +193,9 @@ def scope_statements(body: Sequence[ast.stmt]) -> Iterator[ast.stmt]:
     """Yield the statements of `body` recursively, without entering classes or functions."""
     for statement in body:
         yield statement
-        for block in _nested_blocks(statement):
-            yield from scope_statements(block)
+        if type(statement) not in _WITHOUT_BLOCKS:
+            for block in _nested_blocks(statement):
+                yield from scope_statements(block)
 
 
 def module_classes(tree: ast.Module) -> Iterator[ast.ClassDef]:

@@ -76,32 +76,38 @@ def to_plain(value: Value, classes: Mapping[str, type]) -> plain.Plain:
         cls = classes.get(name) or getattr(builtins, name, None)
         return isinstance(cls, type) and issubclass(cls, base)
 
+    def convert_record(name: str, keys: tuple[str, ...], parts: tuple[Value, ...]) -> plain.Plain:
+        if values.is_tuple(name):
+            return tuple(map(convert, parts))
+        if values.is_dict_name(name):
+            return plain.DictEntries(frozenset(zip(keys, map(convert, parts), strict=True)))
+        if name.startswith("_Unassigned") and name not in classes:
+            return plain.UNASSIGNED
+        if is_named(name, BaseException):
+            return plain.exception_value(name)
+        if (cls := classes.get(name)) is None:
+            raise _Opaque
+        if issubclass(cls, plain.PartialFrame):
+            slots = zip(keys, parts, strict=True)
+            shown = ((key, convert(part)) for key, part in slots if key in cls.__annotations__)
+            return plain.Record(cls.__name__, frozenset(shown))
+        if issubclass(cls, tuple):
+            return plain.named_items(name, map(convert, parts))
+        return plain.Record(name, frozenset(zip(keys, map(convert, parts), strict=True)))
+
     def convert(value: Value) -> plain.Plain:
         match value:
-            case values.Atom("float", text) if text != "nan":
-                return float(text)
-            case values.Atom("bytes", text):
-                return literal_eval(text)
-            case values.Atom(name, member) if issubclass(classes.get(name, object), Sort | Enum):
-                return plain.Element(name, member)
-            case values.Record(name, _, parts) if values.is_tuple(name):
-                return tuple(map(convert, parts))
-            case values.Record(name, keys, parts) if values.is_dict_name(name):
-                return plain.DictEntries(frozenset(zip(keys, map(convert, parts), strict=True)))
-            case values.Record(name) if name.startswith("_Unassigned") and name not in classes:
-                return plain.UNASSIGNED
-            case values.Record(name) if is_named(name, BaseException):
-                return plain.exception_value(name)
-            case values.Record(name, keys, parts) if is_named(name, plain.PartialFrame):
-                cls, slots = classes[name], zip(keys, parts, strict=True)
-                shown = ((key, convert(part)) for key, part in slots if key in cls.__annotations__)
-                return plain.Record(cls.__name__, frozenset(shown))
-            case values.Record(name, keys, parts) if name in classes:
-                if issubclass(classes[name], tuple):
-                    return plain.named_items(name, map(convert, parts))
-                return plain.Record(name, frozenset(zip(keys, map(convert, parts), strict=True)))
-            case values.Atom() | values.Record():
+            case values.Atom():
+                name, text = value.type_name, value.name
+                if name == "float" and text != "nan":
+                    return float(text)
+                if name == "bytes":
+                    return literal_eval(text)
+                if issubclass(classes.get(name, object), (Sort, Enum)):
+                    return plain.Element(name, text)
                 raise _Opaque
+            case values.Record():
+                return convert_record(value.type_name, value.names, value.values)
             case values.Text():
                 return "".join(value)
             case tuple():

@@ -81,7 +81,7 @@ def with_method_syntax(
     definition: ast.FunctionDef, namespace: Mapping[str, object]
 ) -> ast.FunctionDef:
     """Return a rewritten copy of `definition`, or itself if it has no such call."""
-    if not any(_method_name(node, namespace) for node in walk(definition)):
+    if not any(_method_name(x, namespace) for x in walk(definition) if type(x) is ast.Call):
         return definition
     result = deepcopy(definition)
     nodes = list(ast.walk(result))
