@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 
@@ -252,7 +253,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         omitted = [caught_in_process(x) for x in dict.fromkeys(context.omitted_handlers.values())]
         causes = causes or omitted or context.diagnostics
         error = _PartlyLoweredError(*_at_users_lines(causes, context), *uncalled)
-        error.later = partial(_remaining_limits, module, context)
+        error.later = lambda: _remaining_limits(module, context) + _hidden_limits(name, context)
         raise error
     context.has_all_bodies = True
     usage = unused.analyse_parameter_usage(loaded, spec.cls, module.fields)
@@ -307,6 +308,28 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
 
         return with_bound_checks(result, context)
     return result
+
+
+def _hidden_limits(name: str, failed: LoweringContext) -> list[Diagnostic]:
+    """Lower a spec again with error recovery; return the limits on lines that had none."""
+    from modelcheck.compiler.lowering.error_recovery import ErrorRecovery  # start-up time
+
+    cls, inference = failed.spec_class, failed.inference
+    inference.rounds = 0
+    known = {(x.span.path, x.span.line) for x in failed.diagnostics}
+    with suppress(Exception):  # Lowering may rely on a type that is missing.
+        while True:
+            recovery = ErrorRecovery()
+            visitors = failed.visitors._replace(
+                expression=recovery.lower_expression, recover=recovery.visit_failed
+            )
+            context = LoweringContext(failed.loaded, cls, Instance(cls), visitors, {}, inference)
+            with suppress(SpecError):
+                _lower_once(name, context, is_refined=True)
+            if inference.finish_round():
+                limits = (x for x in recovery.find_limits(context) if not x.rejects)
+                return [x for x in limits if (x.span.path, x.span.line) not in known]
+    return []
 
 
 def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnostic]:

@@ -55,7 +55,8 @@ class PythonTierNote:
         cls, reasons: Sequence[Diagnostic], searched: Module | None = None
     ) -> PythonTierNote:
         """Return the note on `reasons`; `searched` is the spec, if its search is exhaustive."""
-        first = {(reason.span.path, reason.span.line): reason for reason in reversed(reasons)}
+        ranked = sorted(reasons, key=lambda reason: reason.code in _ORDER_CODES)
+        first = {(reason.span.path, reason.span.line): reason for reason in reversed(ranked)}
         types = () if searched is None else (named.type for named in searched.named)
         sorts = (type_ for type_ in types if isinstance(type_, SortType))
         has_symmetry = any(sort.symmetric and sort.size > 1 for sort in sorts)

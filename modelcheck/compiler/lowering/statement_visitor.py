@@ -94,7 +94,8 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
                 lowered, falls_through = lower_dispatch(node, nodes[index + 1 :], scope)
                 return (*statements, *lowered), falls_through
             scope.context.report_error(error)
-            observe_skipped_blocks(node, scope)
+            visit_failed = scope.context.visitors.recover or observe_skipped_blocks
+            visit_failed(node, scope)
             for name in assigned_names(node):
                 if name not in scope.locals:
                     scope.poisoned.add(name)

@@ -59,7 +59,7 @@ def rebinding_error(
     """
     error = redefinition_error(name, declared, new, scope.span(target))
     facts, inference = scope.facts, scope.context.inference
-    if facts.definition is None or _is_annotated(name, scope):
+    if facts.definition is None or is_annotated(name, scope):
         if isinstance(new, ty.UnionType):  # as for an argument of an inlined generator
             hint = f"widen the annotation of `{name}`, or first narrow the value with an `assert`"
             error = replace(error, instead=hint)
@@ -329,7 +329,7 @@ def _extend_local(name: str, type_: Type, node: ast.expr, scope: Scope) -> None:
         )
 
 
-def _is_annotated(name: str, scope: Scope) -> bool:
+def is_annotated(name: str, scope: Scope) -> bool:
     targets = (node.target for node in scope.nodes() if isinstance(node, ast.AnnAssign))
     return any(getattr(target, "id", None) == name for target in targets)
 

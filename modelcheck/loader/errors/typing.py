@@ -21,6 +21,7 @@ class UnsupportedType(Rewritable):
 
 HASHED_ROLES: Final = ("a member of a set", "a key", "an element of a Counter")
 """The places where CPython rejects a mutable value too."""
+SAVED_BY_LOOP: Final = "saved by a `for` that yields"
 
 
 class NestedMutableType(NotCompilable):
@@ -37,6 +38,8 @@ class NestedMutableType(NotCompilable):
     @property
     def advice(self) -> str:
         """The help; freezing an item of a tuple could change the meaning."""
+        if self.where == SAVED_BY_LOOP:
+            return "if the objects stay in place, loop over their keys or indexes and look each up"
         if self.where == "an item of a tuple":
             return "replace the tuple by a `@dataclass`, or by a list if its length varies"
         return super().advice

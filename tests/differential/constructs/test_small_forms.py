@@ -12,6 +12,7 @@ from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.python_tier import PRELUDE, check, violations
 
+import modelcheck
 from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.pipeline import lower
@@ -269,3 +270,67 @@ def test_following_a_note_compiles_the_spec_and_keeps_its_states(advice):
         lowered(before)
     assert all(advice in note.help and not note.rejects for note in raised.value.diagnostics)
     assert_agrees(after, before)
+
+
+OPTIONALS = "xs = [k if k < LIMIT else None, 1]\nself.last = "
+ORDERINGS = [
+    "min(xs)",
+    "sorted(xs)[-1]",
+    "max([0, 1], key=lambda i: xs[i])",
+    "sorted([0, 1], key=lambda i: (xs[i], -i))[0]",
+]
+
+
+@pytest.mark.parametrize("value", ORDERINGS)
+def test_optionals_that_are_present_are_ordered_as_on_the_python_tier(value):
+    assert_agrees(spec_text(OPTIONALS + value, "LIMIT = 3"))
+
+
+def test_the_minimum_of_a_lone_none_is_no_error(tmp_path):
+    path = tmp_path / "spec.py"
+    path.write_text(PRELUDE + spec_text("self.last = 2 * int(min([{1: 1}.get(k)]) is None)"))
+    assert modelcheck.check(path).claims["small"].verdict == "violated"
+
+
+def test_an_annotated_parameter_of_a_generator_takes_an_optional():
+    methods = (
+        "    def put(self, n: int): yield 'put'; self.last = n\n"
+        "    @process\n    def work(self): yield from self.put(COSTS.get('web'))\n"
+    )
+    assert_agrees(spec_text("pass", "from modelcheck import process") + methods)
+
+
+@pytest.mark.parametrize("use", ["self.last = len(xs + [k])", "xs.append(k); self.last = xs[0]"])
+def test_a_helper_that_only_returns_an_empty_list_needs_no_annotation(use):
+    assert_agrees(spec_text(f"xs = nothing(); {use}", "def nothing(): return []"))
+
+
+HIDING = {
+    "test": ("", "if id(k):\n    self.last = VALUE"),
+    "loop": ("", "for x in dir(k):\n    self.last = x\n    self.last = VALUE"),
+    "argument": ("def f(x, k: int):\n    x.run()\n    return VALUE", "self.last = f(id(k), k)"),
+    "field": (
+        "@dataclass\nclass C:\n    x: complex\n    def f(self, k): return VALUE",
+        "self.last = C(k).f(k)",
+    ),
+    "dispatch": (
+        (
+            "class C:\n    def on_a(self, k: int): return VALUE\n"
+            "    def f(self, k): return id(getattr(self, 'on_' + 'a'))"
+        ),
+        "self.last = C().f(k)",
+    ),
+    "special method": (
+        "class C:\n    def __iter__(self): ...\n    def f(self, k): return VALUE",
+        "self.last = C().f(k)",
+    ),
+}
+
+
+@pytest.mark.parametrize("obstacle", HIDING)
+def test_an_obstacle_neither_hides_another_nor_invents_one(obstacle):
+    module, body = HIDING[obstacle]
+    for value, count in (("k", 1), ("hash(k)", 2)):
+        with pytest.raises(SpecError) as raised:
+            lowered(spec_text(body, module).replace("VALUE", value))
+        assert [note.rejects for note in raised.value.diagnostics] == [False] * count

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from inspect import Parameter, getattr_static, isgeneratorfunction
@@ -518,6 +519,26 @@ def _specialise_helper(helper: Helper, frame: CallFrame, span: Span) -> Function
     is_cached = not any(name in scope.origins and is_partial_type(x) for name, x in parameters)
     callee = recursion.Callee(key, definition, result, scope, span)
     return recursion.specialise(callee, is_cached=is_cached)
+
+
+def check_body(helper: Helper, node: ast.Call, caller: Scope) -> None:
+    """Report the errors in a helper whose call failed.  Unknown arguments are poisoned."""
+    context, span = caller.context, caller.span(node)
+    unit, definition = find_definition(helper.function, context, span, "")
+    definition, name = with_plain_parameters(definition), qualified_name(helper.function)
+    names = _parameter_names(definition, unit, is_method=helper.owner is not None)
+    hints, types = _annotations(helper.function, names, context), dict[str, Type]()
+    for parameter, argument in zip(names, node.args, strict=False):
+        with suppress(LoweringError):
+            types[parameter] = functions.parameter_type(dispatch.lower_expr(argument, caller))
+    for parameter in names:
+        with suppress(LoweringError):
+            types[parameter] = erased_type(hints[parameter], context, span, None)
+    scope = caller.callee_scope(
+        helper.instance, unit, definition, helper.owner, old=False, call=name
+    )
+    scope.poisoned.update(names)
+    _specialise_helper(helper, CallFrame(definition, (*types.items(),), (), scope, {}, Any), span)
 
 
 def _type_variables(annotation: object) -> set[object]:

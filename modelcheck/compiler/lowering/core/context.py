@@ -157,6 +157,8 @@ class Visitors(NamedTuple):
     expression: Callable[[ast.expr, Any, Type | None], Expr]
     block: Callable[[list[ast.stmt], Any], Block]
     user_try: Callable[[ast.Try, Mapping[ast.ExceptHandler, tuple[type, ...]], Any], Block]
+    recover: Callable[[ast.stmt, Any], None] | None = None
+    """Visits each failed statement, in a round whose IR is discarded: see `error_recovery`."""
 
 
 class _Classes(dict[str, type]):

@@ -16,12 +16,14 @@ from modelcheck.compiler.lowering.core.builders import (
     as_int,
     checked,
     compare,
+    make_tuple,
     none,
     presumed,
     size,
 )
-from modelcheck.compiler.lowering.core.coercions import enum_value
+from modelcheck.compiler.lowering.core.coercions import enum_value, is_fixed_tuple
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.method_rewrites import defines, method_call
 from modelcheck.compiler.lowering.core.narrowing import make_union, narrowing_maps
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
@@ -99,6 +101,20 @@ def presume_not_none(value: Expr, type_: Type, scope: Scope) -> Expr:
     if not (scope.context.loaded.presumed_integers and may_be_none(value, type_, scope)):
         return value
     return _as_presumption(keep_members(value, lambda member: member != ty.NONE), scope)
+
+
+def presume_present(value: Expr, scope: Scope) -> Expr:
+    """Presume that neither `value` nor an item of a tuple display is `None`.
+
+    It is no certain error even in `min`, since CPython never compares an only item.
+    """
+    if isinstance(value, ex.MakeRecord) and is_fixed_tuple(value.type):
+        items = tuple(presume_present(item, scope) for item in value.values)
+        return value if items == value.values else make_tuple(items, value.span)
+    present = make_union(member for member in union_members(value.type) if member != ty.NONE)
+    if present != value.type and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+        return presume_not_none(value, present, scope)
+    return value
 
 
 def _as_presumption(narrowed: Expr, scope: Scope) -> Expr:

@@ -67,7 +67,9 @@ def _string_note(type_: Type, other: Type) -> str:
 def type_mismatch_error(expected: Type, actual: Type, span: Span) -> typing.TypeMismatch:
     if _string_note(actual, expected):
         found = "one that is built from too many possible values"
-        return typing.TypeMismatch("a string that is known in advance", found, "", span=span)
+        wanted = "a string that is known in advance"
+        hint = "if it is only stored and compared with `==`, use a tuple of its parts"
+        return typing.TypeMismatch(wanted, found, hint, span=span, keeps_meaning=True)
     rewrite = _mismatch_rewrite(expected, actual)
     return typing.TypeMismatch(
         format_type(expected) + _string_note(expected, actual),
@@ -91,7 +93,8 @@ def unordered_union_error(union: Type, whole: Type, span: Span) -> LoweringError
         error = replace(error, what="the same shape", instead="wrap each tuple in `tuple(...)`")
     if union != whole:
         hint = f"sort with a `key=` that narrows this part of {format_type(whole)}, or omits it"
-        error = replace(error, instead=f"{hint} if it never decides the order")
+        hint += " if it never decides the order; for `bisect`, search a list of such keys"
+        error = replace(error, instead=hint)
     return LoweringError(error)
 
 

@@ -57,7 +57,7 @@ from modelcheck.ir.type_relations import (
 )
 from modelcheck.ir.types import Type
 from modelcheck.lang import Map
-from modelcheck.loader.errors.typing import NotACondition, TypeMismatch
+from modelcheck.loader.errors.typing import SAVED_BY_LOOP, NotACondition, TypeMismatch
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_total, may_choose
 from modelcheck.runtime.iteration import iteration_keys, iteration_length
@@ -211,7 +211,7 @@ def _min_max_lowering(extremum: ex.Extremum) -> CallLowering:
         default: Expr | None = None
         if len(operands) == 1:
             iterable = comprehensions.lower_iterable(operands[0], scope)
-            operand = key_functions.tuples_as_records(iterable)
+            operand = key_functions.present_items(key_functions.tuples_as_records(iterable), scope)
             if keywords:
                 default = dispatch.lower_expr(
                     keywords["default"], scope, element_type(operand.type)
@@ -285,7 +285,8 @@ def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
         empty = located(ast.Tuple([], ast.Load()), node)
         return dispatch.lower_expr(empty, scope, expected)
     items = key_functions.tuples_as_records(comprehensions.lower_iterable(operands[0], scope))
-    collection_literals.check_hashable(element_type(items.type), "an item of a tuple", items)
+    role = SAVED_BY_LOOP if is_generated(node.func) else "an item of a tuple"
+    collection_literals.check_hashable(element_type(items.type), role, items)
     type_ = ty.ListType(element_type(items.type), kind=ty.ListKind.TUPLE)
     if isinstance(element_type(items.type), ty.TupleType):
         raise signature_error(node, scope, "tuple(xs), with immutable elements")
@@ -377,6 +378,7 @@ def _lower_sorted(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
         )
     if isinstance(items, ex.Items) and not may_choose(items):
         return _sorted_items(items, descending=descending)
+    items = key_functions.present_items(items, scope)
     element = element_type(items.type)
     if (
         unorderable_component(element)

@@ -81,11 +81,12 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
     items = tuples_as_records(iterable)
     element = element_type(items.type)
     with scope.nested_bindings({name: element}):
-        value = require_deterministic(dispatch.lower_expr(body, scope), node, scope)
+        written = require_deterministic(dispatch.lower_expr(body, scope), node, scope)
+    value = dispatch.presume_present(written, scope)
     check_orderable(value.type, value)
     if has_defined_order(items):
         return KeyedItems(items, name, value, is_ordered=True)
-    if builders.has_distinct_elements(iterable) and _is_injective(value, name, iterable):
+    if builders.has_distinct_elements(iterable) and _is_injective(written, name, iterable):
         return KeyedItems(items, name, value, is_ordered=False)
     if scope.context.loaded.defers_order_checks or (
         isinstance(iterable, ex.Keys | ex.Items | ex.MapValues)
@@ -98,6 +99,13 @@ def lower_key_function(items: Expr, key: ast.expr, node: ast.Call, scope: Scope)
         hint = _tie_hint(name, body, element, node, scope)
     what = f"`{ast.unparse(node.args[0])}`" if node.args else format_type_with_article(items.type)
     raise LoweringError(OrderDependentList(what, hint, span=scope.span(node)))
+
+
+def present_items(items: Expr, scope: Scope) -> Expr:
+    """Presume that none of the items to be ordered is `None`."""
+    item, generator = builders.bind("the item", items)
+    present = dispatch.presume_present(item, scope)
+    return items if present is item else builders.iterator(present, [generator], items.span)
 
 
 def _total_lookup(key: ast.expr, node: ast.Call) -> ast.expr:

@@ -460,6 +460,8 @@ class _TypeAnalyser:
 
         Raises: `LoweringError` if `cls` or a user-defined base defines such a special method.
         """
+        if self.context.visitors.recover:
+            return  # It is reported already, and would hide every method of the class.
         is_unordered = isinstance(type_, ty.RecordType) and type_.by_class and not type_.ordered
         for base in cls.__mro__:
             overridden = [
@@ -486,7 +488,7 @@ class _TypeAnalyser:
             return self._analyse_immutable(annotation, f"a field of the record `{record.__name__}`")
         except LoweringError as error:
             self.context.report_error(error)
-            return None
+            return ty.NEVER if self.context.visitors.recover else None
 
     def field_type(self, annotation: object, record: type, name: str) -> Type | None:
         """Like `analyse_field`, with what has been inferred for the open parts of `annotation`."""
@@ -519,7 +521,7 @@ class _TypeAnalyser:
             self._require_class_features(cls)
         if record_classes.is_plain_class(cls, self.context):
             return self._analyse_plain_class(cls)
-        if (fault := _unsupported_member(cls)) is not None:
+        if (fault := _unsupported_member(cls)) and not self.context.visitors.recover:
             raise self._member_error(cls, *fault)
         if is_dataclass(cls):
             self._check_post_init(cls)
@@ -594,7 +596,7 @@ class _TypeAnalyser:
         return self._analyse_mutable_record(shapes.class_of(shape), hints)
 
     def _analyse_plain_class(self, cls: type) -> ty.RecordType:
-        if (method := record_classes.unsupported_method(cls)) is not None:
+        if (method := record_classes.unsupported_method(cls)) and not self.context.visitors.recover:
             raise self._member_error(cls, method, _special_method_hint(method))
         hints: dict[str, list[object]] = {}
         if (initialiser := find_initialiser(cls, "__init__", self.context, self.span)) is None:

@@ -12,6 +12,7 @@ from modelcheck.compiler.lowering.core.access_paths import read_place
 from modelcheck.compiler.lowering.core.builders import as_list, compare, integer, reject_iterator
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import NeedsStatement, caught_raises, has_effect
+from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import lvalues, tuple_unions
 from modelcheck.compiler.lowering.expressions.comprehensions import unpack_error
@@ -21,7 +22,11 @@ from modelcheck.compiler.lowering.resolution.container_options import OptionRead
 from modelcheck.compiler.lowering.resolution.name_resolution import undefined_local_error
 from modelcheck.compiler.lowering.resolution.type_analysis import erased_type
 from modelcheck.compiler.lowering.statements import mutating_calls
-from modelcheck.compiler.lowering.variable_inference import observe_result, rebinding_error
+from modelcheck.compiler.lowering.variable_inference import (
+    is_annotated,
+    observe_result,
+    rebinding_error,
+)
 from modelcheck.ir import expr as ex
 from modelcheck.ir import type_relations
 from modelcheck.ir import types as ty
@@ -114,6 +119,13 @@ def _lower_single_assignment(
 def _assign(target: ast.expr, value: Expr, scope: Scope, node: ast.stmt) -> list[Stmt]:
     if isinstance(value.type, ty.UnionType) and not isinstance(target, ast.Name):
         value = dispatch.presume_not_none(value, _target_type(target, scope) or value.type, scope)
+    elif isinstance(target, ast.Name) and target.id in scope.locals:
+        declared = scope.locals[target.id]
+        is_misfit = not type_relations.is_assignable(value.type, declared)
+        if is_misfit and is_annotated(
+            target.id, scope
+        ):  # as is a parameter of an inlined generator
+            value = dispatch.presume_present(value, scope)
     place = _resolve_target(target, value, scope)
     lvalues.narrow_after_assignment(place, value, scope)
     return [Assign(place, value, span=scope.span(node))]
@@ -167,7 +179,10 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         raise LoweringError(undefined_local_error(name, scope, span))
     if type_relations.is_partial_type(declared):
         scope.facts.types.setdefault(name, declared)
-        scope.report(_unknown_type_error(declared, name, value))
+        # A helper that only returns `[]` has no element type to find.
+        is_empty = isinstance(value, ex.Call) and declared == ty.ListType(ty.NEVER)
+        if not (is_empty and scope.context.inference.needs_extensions(Extensions.OBJECTS)):
+            scope.report(_unknown_type_error(declared, name, value))
     scope.declare(name, declared)
     return LocalPlace(name, declared, span=span)
 

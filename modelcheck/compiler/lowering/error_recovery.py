@@ -1,0 +1,101 @@
+"""Error recovery: find the limits in the code that a failed statement hides.
+
+Lowering drops a failed statement, and so never sees its blocks or the helpers that only it calls.
+Once a spec is known not to compile, these are lowered too, with the unknown values poisoned.  That
+IR is discarded.  The types are incomplete, so only limits of the constructs themselves are kept.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from contextlib import suppress
+from inspect import isfunction, isgeneratorfunction
+from typing import Final
+
+from modelcheck.compiler.lowering.calls.helper_calls import Helper, check_body, resolve_helper
+from modelcheck.compiler.lowering.core import dispatch
+from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.compiler.lowering.core.scope import Scope, assigned_names
+from modelcheck.compiler.lowering.expression_visitor import lower_expression
+from modelcheck.compiler.lowering.resolution.record_classes import find_member
+from modelcheck.ir.expr import Expr, Local
+from modelcheck.ir.processes import BUNDLED_COMPONENTS
+from modelcheck.ir.types import NEVER, RecordType, Type
+from modelcheck.loader.errors import expressions, typing
+from modelcheck.loader.syntax.traversal import child_nodes, located, walk
+from modelcheck.source.diagnostic import Diagnostic
+
+_CONSTRUCT_LIMITS: Final = (
+    *(expressions.UnsupportedBuiltin, expressions.UnsupportedCall, expressions.UnsupportedLiteral),
+    *(expressions.InvalidBuiltinArguments, expressions.ImpureCallInExpression),
+    *(expressions.UnsupportedConstant, expressions.WithStatement, typing.NestedMutableType),
+)
+
+
+class ErrorRecovery:
+    """The visitors for one round of lowering."""
+
+    def __init__(self) -> None:
+        self._doubtful_lines: set[tuple[str, int]] = set()
+        self._callees: dict[object, tuple[Helper, ast.Call, Scope]] = {}
+
+    def lower_expression(self, node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
+        """Lower an expression; a field without a type is poisoned."""
+        value = lower_expression(node, scope, expected)
+        if value.type == NEVER:
+            self._doubtful_lines.add((value.span.path, value.span.line))
+            raise LoweringError(None)
+        return value
+
+    def visit_failed(self, node: ast.AST, scope: Scope) -> None:
+        """Lower the blocks of a failed statement, and collect its callees."""
+        operands = (child for child in child_nodes(node) if isinstance(child, ast.expr))
+        for part in (part for operand in operands for part in walk(operand)):
+            if isinstance(part, ast.Name) and part.id in scope.poisoned:
+                self._doubtful_lines.add((scope.span(part).path, scope.span(part).line))
+            for call in _direct_calls(part, scope):
+                with suppress(LoweringError):
+                    self._callees |= {x.function: (x, call, scope) for x in _callees(call, scope)}
+        if isinstance(node, ast.If | ast.For | ast.While | ast.With | ast.Match):
+            cases = node.cases if isinstance(node, ast.Match) else [node]
+            for block in (*(case.body for case in cases), getattr(node, "orelse", [])):
+                with scope.nested_bindings({}):
+                    scope.poisoned |= {*assigned_names(node)} - scope.assigned
+                    dispatch.lower_block(block, scope)
+
+    def find_limits(self, context: LoweringContext) -> list[Diagnostic]:
+        """Lower the callees that the round has not reached, and return the reliable limits."""
+        seen = {key.function for key in context.functions} | context.higher_order_helpers
+        while self._callees:
+            function, call = self._callees.popitem()
+            if function not in seen and not isgeneratorfunction(function):
+                seen.add(function)
+                with suppress(LoweringError):
+                    check_body(*call)
+        limits = (x for x in context.diagnostics if isinstance(x, _CONSTRUCT_LIMITS))
+        limits = (x for x in limits if not x.span.path.startswith(BUNDLED_COMPONENTS))
+        return [x for x in limits if (x.span.path, x.span.line) not in self._doubtful_lines]
+
+
+def _direct_calls(node: ast.AST, scope: Scope) -> list[ast.Call]:
+    """Return `node` if it is a call, or a call of each match of `getattr(self, "on_" + kind)`."""
+    match node:
+        case ast.Call(ast.Name("getattr"), [ast.Name("self") as owner, key, *_]):
+            prefix = next((str(x.value) for x in walk(key) if isinstance(x, ast.Constant)), None)
+            names = (name for name in dir(scope.owner) if prefix and name.startswith(prefix))
+            return [located(ast.Call(ast.Attribute(owner, name), [], []), node) for name in names]
+        case _:
+            return [node] if isinstance(node, ast.Call) else []
+
+
+def _callees(call: ast.Call, scope: Scope) -> Iterator[Helper]:
+    """Yield the possible callees.  A receiver may have no type, so methods are found by name."""
+    if helper := resolve_helper(call, scope):
+        yield helper
+    elif isinstance(call.func, ast.Attribute):
+        for name, declaration in scope.context.named_types.items():
+            found = find_member(call.func.attr, scope.context.classes[name].__mro__)
+            owner, method = found or (None, None)
+            if isfunction(method) and isinstance(declaration.type, RecordType):
+                yield Helper(method, owner, scope.instance, receiver=Local("", declaration.type))
