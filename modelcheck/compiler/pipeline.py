@@ -10,7 +10,7 @@ from functools import cache, partial
 
 from modelcheck.compiler.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.compiler.checks.call_graph import CallGraph
-from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS, run_checks
+from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS, check_orders, run_checks
 from modelcheck.compiler.history_erasure import erase_histories
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.lowering.core.coercions import is_variadic_tuple
@@ -455,8 +455,7 @@ def _refine_order(
 
     def check(*, follows_calls: bool) -> tuple[Typed, tuple[Diagnostic, ...]]:
         refined = refine_order(module, follows_calls=follows_calls)
-        found = run_checks(with_all_claim_bodies(refined))
-        kept = (*others, *(error for error in found if isinstance(error, ORDER_DIAGNOSTICS)))
+        kept = (*others, *check_orders(with_all_claim_bodies(refined)))
         return refined, tuple(sorted(kept, key=lambda error: (error.span, error.code)))
 
     plain, violations = check(follows_calls=False)

@@ -82,10 +82,20 @@ def _may_catch(file: LoadedFile) -> bool:
     return any(word in module.source.text for module in modules for word in ("try:", "suppress("))
 
 
+def _lower_unless_failed(file: LoadedFile, name: str) -> LoadedSpec:
+    """Like `lower`, but remember a failure, since a search that restarts declares the spec anew."""
+    if name not in file.lowering_errors:
+        try:
+            return lower(file, name)
+        except SpecError as error:
+            file.lowering_errors[name] = error
+    raise file.lowering_errors[name].with_traceback(None)  # Its frames hold every attempt's IR.
+
+
 def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
     first_extensions = 0
     try:
-        return lower(file, name)
+        return _lower_unless_failed(file, name)
     except SpecError as error:
         diagnostics = [*error.diagnostics]
         if isinstance(error, StaticCheckError):

@@ -119,10 +119,13 @@ def map_parts(node: Any, visit: Callable[[object], object], *, with_types: bool 
     if type(node) is tuple:
         items = tuple(map(visit, node))
         return node if all(map(is_, node, items)) else items
-    names = (name for name in part_names(type(node)) if with_types or name != "type")
-    parts = {name: visit(getattr(node, name)) for name in names}
-    is_same = all(part is getattr(node, name) for name, part in parts.items())
-    return node if is_same else replace(node, **parts)
+    changed: dict[str, object] = {}
+    for name in part_names(type(node)):
+        if with_types or name != "type":
+            before = getattr(node, name)
+            if (after := visit(before)) is not before:
+                changed[name] = after
+    return replace(node, **changed) if changed else node
 
 
 @cache
@@ -177,7 +180,7 @@ def _transform_field_value(value: object, transform: Callable[[Node], Node]) -> 
         return value
     before = cast("tuple[object, ...]", value)
     after = tuple(_transform_field_value(item, transform) for item in before)
-    return before if all(x is y for x, y in zip(before, after, strict=True)) else after
+    return before if all(map(is_, before, after)) else after
 
 
 # --- Binder scopes and free variables of IR expressions.

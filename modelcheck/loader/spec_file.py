@@ -167,6 +167,10 @@ class LoadedFile:
     """Whether to presume that no implicit exception is caught, even without speculation."""
     needs_handlers: bool = False
     """Whether a search has reached an omitted handler, so that as few as possible are omitted."""
+    lowering_errors: dict[str, SpecError] = field(
+        default_factory=dict[str, SpecError], init=False, repr=False
+    )
+    """Why each class failed to compile.  A copy, which has other options, starts without them."""
     presumed_integers: frozenset[int] | None = None
     """What an f-string is presumed to format; `None` for a command that does not speculate.
 

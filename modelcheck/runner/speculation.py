@@ -21,7 +21,7 @@ import re
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from itertools import islice
 from typing import Final, TypeVar
 
@@ -64,6 +64,8 @@ class Speculation:
         self._integers = FIRST_INTEGERS
         self._presumes_copies = True
         self._needs_handlers = False
+        self._with_options: Callable[..., LoadedFile] = cache(replace)
+        """Copies a file once for the same options, so that it keeps its `lowering_errors`."""
 
     @contextmanager
     def attempt(self, context: SpecContext) -> Generator[SpecContext]:
@@ -75,8 +77,10 @@ class Speculation:
             context = replace(context, on_progress=partial(_unless_announced, context.on_progress))
         token, copies_token = IS_SPECULATING.set(True), PRESUMES_COPIES.set(self._presumes_copies)
         try:
-            file = replace(context.file, needs_handlers=self._needs_handlers)
-            yield replace(context, file=replace(file, presumed_integers=self._integers))
+            file = self._with_options(
+                context.file, needs_handlers=self._needs_handlers, presumed_integers=self._integers
+            )
+            yield replace(context, file=file)
         except HeldReference:
             self._presumes_copies = False
         except Misspeculation as error:

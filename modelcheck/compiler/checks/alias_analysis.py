@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import combinations
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.dataflow import ForwardAnalysis
@@ -71,8 +71,7 @@ from modelcheck.source.frozen import frozen
 from modelcheck.source.span import NO_SPAN, Span
 
 
-@frozen(slots=True)
-class Root:
+class Root(NamedTuple):
     """A heap root: a field, or a local or loop iterator in the call stack `frame`."""
 
     kind: str
@@ -117,6 +116,9 @@ _SORT_KEY_HINT: Final = "a list is empty while `sort` calls the key"
 _PERMUTATIONS: Final = {"heapify", "heappop", "heappush", "heappushpop", "heapreplace", "insort"}
 """The library functions that rearrange the items of a list, and perhaps their second argument."""
 
+_MAX_MOVED_REGIONS: Final = 256
+"""A larger move counts as an alias: in a recursion, each one adds regions to every holder."""
+_NO_REGIONS: Final = frozenset[Region]()
 _RESULT = Root("result", "return")
 """Holds the current helper's return values on the paths that have returned."""
 
@@ -245,7 +247,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         root = source and self._place_root(source)
         regions = _all_regions(shape)
         site = (*self.frame, id(statement))
-        if root not in state:
+        if root not in state or (self.is_precise and len(regions) > _MAX_MOVED_REGIONS):
             return shape, state
         if self.is_precise:
             moved = {path: _moved_level(level, path, site) for path, level in shape.items()}
@@ -262,7 +264,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
         return moved, {
             other: points_to
-            if other == root
+            if other == root or not shared_paths(points_to.shape, regions)
             else replace(points_to, shape={at: with_moved(x) for at, x in points_to.shape.items()})
             for other, points_to in state.items()
         }
@@ -378,10 +380,9 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         else:
             return {**state, root: PointsTo(mark_repeats_across_levels(shape), statement.span)}
         after = mark_repeats_across_levels(after)
-        shared = any(
-            shared_paths(other.shape, _all_regions(shape) - _all_regions(points_to.shape))
-            for holder, other in state.items()
-            if holder != root
+        gained = _all_regions(shape) - _all_regions(points_to.shape)
+        shared = gained and any(
+            shared_paths(other.shape, gained) for holder, other in state.items() if holder != root
         )
         is_newly_repeated = _has_repeats(after) and not _has_repeats(points_to.shape)
         bound_at = statement.span if shared or is_newly_repeated else points_to.bound_at
@@ -494,7 +495,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         for root in shared:
             change = end[root].stale
             if change is not None:
-                since = end.get(replace(root, name=change.name), end[root]).bound_at
+                since = end.get(root._replace(name=change.name), end[root]).bound_at
                 self.diagnostics.append(
                     checks.SharedObjectChanged(change.name, root.name, since.line, span=change.span)
                 )
@@ -576,7 +577,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 def _pool(state: AliasState, roots: set[Root]) -> AliasState:
     """Return the state in which each of `roots` may hold, at any level, the objects of them all."""
     holders = {root: held for root, held in state.items() if root in roots}
-    objects = frozenset(obj for held in holders.values() for obj in _all_regions(held.shape))
+    objects = _NO_REGIONS.union(*(_all_regions(held.shape) for held in holders.values()))
     pooled = {
         root: replace(held, shape={path: Level(objects, bool(path)) for path in held.shape})
         for root, held in holders.items()
@@ -608,7 +609,7 @@ def _has_repeats(shape: Shape) -> bool:
 
 
 def _all_regions(shape: Shape) -> frozenset[Region]:
-    return frozenset(obj for level in shape.values() for obj in level.objects)
+    return _NO_REGIONS.union(*(level.objects for level in shape.values()))
 
 
 def _read_only_roots(objects: frozenset[Region]) -> set[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from math import prod
 from typing import Final, TypeAlias
 
@@ -59,6 +59,17 @@ def run_checks(
         *check_identity(module, call_graph),
         *check_aliasing(module, call_graph, is_precise=is_precise),
     )
+    return _in_source_order(diagnostics)
+
+
+def check_orders(module: Typed) -> tuple[Diagnostic, ...]:
+    """Return only the `ORDER_DIAGNOSTICS` of `run_checks`."""
+    graph = CallGraph()
+    found = (*check_order_independence(module, graph), *find_symmetry_breaks(module, graph))
+    return _in_source_order(error for error in found if isinstance(error, ORDER_DIAGNOSTICS))
+
+
+def _in_source_order(diagnostics: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
     ordered = sorted(diagnostics, key=lambda error: (error.span, error.code, error.message))
     # A helper is analysed once for each caller, so it may repeat a diagnostic.
     return tuple(dict.fromkeys(ordered))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from typing import Final, TypeAlias, assert_never
+from typing import Final, NamedTuple, TypeAlias, assert_never
 
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
@@ -79,7 +79,9 @@ def points_to_shape(expr: Expr, env: ShapeEnv) -> Shape:
     is_ignored = env.ignored and (place := as_place(expr)) and is_same_place(place, env.ignored)
     if is_ignored and not uses_any_local(expr, tuple(env.bound)):
         return EMPTY_SHAPE
-    shape, depth = _untruncated_shape(expr, env), mutable_depth(expr.type)
+    if not (shape := _untruncated_shape(expr, env)):
+        return EMPTY_SHAPE
+    depth = mutable_depth(expr.type)
     if env.is_precise and as_place(expr) is None:
         shape = mark_repeats_across_levels(shape)
     return {path: level for path, level in shape.items() if len(path) < depth}
@@ -332,8 +334,7 @@ Path: TypeAlias = tuple[str, ...]
 ITEM: Final = ""
 
 
-@frozen(slots=True)
-class Region:
+class Region(NamedTuple):
     """An abstract heap object that summarises a set of concrete ones.
 
     `owner` is the field or constant that held them on entry (`self.log`), or empty for objects that
@@ -439,6 +440,8 @@ def container_shape(outer: Shape, *elements: Shape) -> Shape:
 
 def mark_repeats_across_levels(shape: Shape) -> Shape:
     """Mark the levels that share objects with another, as the fields of a record can."""
+    if len(shape) <= 1:
+        return shape
     counts = Counter(region for level in shape.values() for region in level.objects)
     return {
         path: Level(level.objects, level.repeated or any(counts[obj] > 1 for obj in level.objects))
@@ -466,7 +469,7 @@ def age_allocations(shape: Shape, frame: tuple[int, ...]) -> Shape:
     """
 
     def age(region: Region) -> Region:
-        return replace(region, recent=False) if region.site[: len(frame)] == frame else region
+        return region._replace(recent=False) if region.site[: len(frame)] == frame else region
 
     return {path: Level(frozenset(map(age, x.objects)), x.repeated) for path, x in shape.items()}
 
@@ -489,4 +492,4 @@ def is_repeated_up_to(shape: Shape, path: Path) -> bool:
 
 def shared_paths(shape: Shape, objects: frozenset[Region]) -> list[Path]:
     """Return the paths of `shape` that may hold one of the objects, outer ones first."""
-    return sorted(path for path, level in shape.items() if level.objects & objects)
+    return sorted(path for path, level in shape.items() if not level.objects.isdisjoint(objects))

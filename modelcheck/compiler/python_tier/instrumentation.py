@@ -19,6 +19,7 @@ from modelcheck.compiler.python_tier.branch_probes import add_probes, find_branc
 from modelcheck.compiler.python_tier.effects import EffectAnalysis, find_searches, last_name
 from modelcheck.lang.lazy_choices import defer_subsets
 from modelcheck.loader.syntax import canonical_iteration
+from modelcheck.loader.syntax.traversal import walk
 from modelcheck.runtime.caches import CACHE_NAMES, CacheMonitor
 from modelcheck.runtime.control import CONSUMER_NAMES, CONTROL_NAME, Unpacking
 from modelcheck.runtime.structure import PyObject
@@ -60,7 +61,7 @@ def _with_aliases(names: Collection[str], nodes: Sequence[ast.AST]) -> set[str]:
 
 
 def _hook_caches(tree: ast.Module) -> ast.Module:
-    nodes = list(ast.walk(tree))
+    nodes = walk(tree)
     names = _with_aliases(CACHE_NAMES, nodes)
 
     def hooked(node: ast.expr) -> ast.expr:
@@ -83,10 +84,10 @@ def _hook_caches(tree: ast.Module) -> ast.Module:
 
 def instrument(tree: _N) -> _N:
     """Rewrite `tree` in place, preserving source positions."""
-    nodes = list(ast.walk(tree))
+    nodes = walk(tree)
     consumers = _with_aliases(CONSUMER_NAMES, nodes)
     annotated = (getattr(x, part, None) for x in nodes for part in ("annotation", "returns"))
-    annotations = {node for annotation in filter(None, annotated) for node in ast.walk(annotation)}
+    annotations = {node for annotation in filter(None, annotated) for node in walk(annotation)}
     effects = EffectAnalysis(nodes)
     pure = {
         comprehension
@@ -96,7 +97,7 @@ def instrument(tree: _N) -> _N:
     }
     _rewrite_searches(find_searches(effects), nodes)
     unordered: set[ast.expr] = set()
-    for node in list(ast.walk(tree)):  # a parent precedes its children
+    for node in walk(tree):  # a parent precedes its children
         defer_subsets(node)
         match node:
             case _ if node in annotations:
@@ -125,7 +126,7 @@ def instrument(tree: _N) -> _N:
             case _:
                 pass
     _StatementRewriter().visit(tree)
-    for node in [*ast.walk(tree)]:
+    for node in walk(tree):
         if node not in annotations:
             _offer_view(node)
     return tree
@@ -171,7 +172,7 @@ def _viewed(node: ast.expr, condition: str = "") -> ast.expr:
 
 def _rewrite_searches(searches: Mapping[ast.AST, bool], nodes: Sequence[ast.AST]) -> None:
     """Route the searches among `nodes`, and the loops in those, through `StepControl.search`."""
-    inner = {x: v for k, v in searches.items() for x in ast.walk(k) if isinstance(x, ast.For)}
+    inner = {x: v for k, v in searches.items() for x in walk(k) if isinstance(x, ast.For)}
     looks_up = {**searches, **inner}
     # `rewrite_search` needs inner searches first.
     for node in reversed(nodes):
@@ -243,7 +244,7 @@ def _constant(value: object, location: ast.AST) -> ast.expr:
 def _template(text: str, location: ast.AST) -> list[PyObject]:
     """Parse statements, and put all their nodes at `location`."""
     module = ast.parse(text)
-    for node in ast.walk(module):
+    for node in walk(module):
         ast.copy_location(node, location)
     return module.body
 

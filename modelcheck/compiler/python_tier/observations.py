@@ -29,6 +29,7 @@ from modelcheck.ir import collection_methods as methods
 from modelcheck.ir.collection_methods import Effect, Result, methods_returning, methods_with
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
+from modelcheck.loader.syntax.traversal import walk
 from modelcheck.runtime.description import OUTPUT_PACKAGES, Observations
 from modelcheck.runtime.structure import EXCEPTION_LINKS
 
@@ -71,13 +72,13 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
     modules = (*local, *external)
     trees = [inline_iterators(module.tree, module.namespace) for module in local]
     all_trees = [*trees, *(module.tree for module in external)]
-    effects = EffectAnalysis([node for tree in all_trees for node in ast.walk(tree)])
+    effects = EffectAnalysis([node for tree in all_trees for node in walk(tree)])
     nodes = effects.nodes
     is_partial = _imports_unknown_code(nodes, modules)
     analysis = _OrderAnalysis(trees, nodes)
     for module, tree in zip(local, trees, strict=True):
         if module.name in _ORDER_FREE_MODULES:
-            analysis.order_free.update(ast.walk(tree))
+            analysis.order_free.update(walk(tree))
             analysis.masks |= {(_ATTRIBUTE, name): mask for name, mask in _HISTORY_MASKS.items()}
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
@@ -120,7 +121,7 @@ def _imports_unknown_code(nodes: Sequence[ast.AST], modules: Sequence[UserModule
 
 class _OrderAnalysis(EffectAnalysis):
     def __init__(self, trees: Sequence[ast.Module], all_nodes: Sequence[ast.AST]) -> None:
-        super().__init__([node for tree in trees for node in ast.walk(tree)])
+        super().__init__([node for tree in trees for node in walk(tree)])
         self.trees = trees
         self.masks: dict[_Variable, int] = {}
         self.order_free: set[ast.AST] = set()
@@ -140,11 +141,11 @@ class _OrderAnalysis(EffectAnalysis):
         self.searches = {
             inner
             for tree in trees
-            for search, looks_up in find_searches(EffectAnalysis([*ast.walk(tree)])).items()
+            for search, looks_up in find_searches(EffectAnalysis(walk(tree))).items()
             if not (looks_up and self.has_default_dicts)
             for inner in (
                 search,
-                *(child for child in ast.walk(search) if isinstance(child, ast.For)),
+                *(child for child in walk(search) if isinstance(child, ast.For)),
             )
         }
 
@@ -433,7 +434,7 @@ class _OrderAnalysis(EffectAnalysis):
                 )
             case _:
                 is_whole = last_name(iterable) == "values"
-        names = map(last_name, ast.walk(iterable))
+        names = map(last_name, walk(iterable))
         has_objects = is_whole and not self.object_holders.isdisjoint(names)
         return has_objects or self.may_yield_sets(iterable)
 
@@ -444,7 +445,7 @@ class _OrderAnalysis(EffectAnalysis):
                 return False
         elif last_name(iterable) not in {"values", "chain", "from_iterable"}:
             return False
-        names = set(map(last_name, ast.walk(iterable)))
+        names = set(map(last_name, walk(iterable)))
         return _mentions_set(iterable) or not names.isdisjoint(self.set_holders)
 
     def use_method(self, owner: ast.expr, name: str, arguments: list[ast.expr], mask: int) -> None:
@@ -501,21 +502,21 @@ def _is_ordered(definition: ast.ClassDef) -> bool:
     )
     options = {keyword.arg for call in calls for keyword in call.keywords}
     return "order" in options and (
-        "frozen" not in options or "list" in map(last_name, ast.walk(definition))
+        "frozen" not in options or "list" in map(last_name, walk(definition))
     )
 
 
 def _mentions_objects(node: ast.AST, classes: set[str]) -> bool:
     return any(
         isinstance(child, ast.List | ast.ListComp) or last_name(child) in classes
-        for child in ast.walk(node)
+        for child in walk(node)
     )
 
 
 def _mentions_set(node: ast.AST) -> bool:
     return any(
         isinstance(child, ast.Set | ast.SetComp) or last_name(child) in {"set", "frozenset"}
-        for child in ast.walk(node)
+        for child in walk(node)
     )
 
 

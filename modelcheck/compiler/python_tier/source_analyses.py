@@ -12,7 +12,7 @@ from modelcheck.compiler.python_tier.effects import EffectAnalysis, last_name
 from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import named_assignments
+from modelcheck.loader.syntax.traversal import named_assignments, walk
 
 _ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 
@@ -118,7 +118,7 @@ def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
         for method in cls.body
         if isinstance(method, ast.FunctionDef) and method.name.endswith("__")
         if method.name not in _CONSTRUCTORS
-        for inner in ast.walk(method)
+        for inner in walk(method)
     }
     return frozenset(owners.get(use, "") for use in uses)
 
@@ -138,7 +138,7 @@ def writes_frozen_objects(nodes: Sequence[ast.AST]) -> bool:
         call.func
         for node in nodes
         if isinstance(node, ast.FunctionDef) and node.name in _CONSTRUCTORS and node.args.args
-        for call in ast.walk(node)
+        for call in walk(node)
         if isinstance(call, ast.Call) and _is_applied_to(call, node.args.args[0].arg)
     }
     return any(
@@ -191,11 +191,11 @@ def find_lookup_tables(trees: Sequence[ast.Module], effects: EffectAnalysis) -> 
     for tree in trees:
         deferred = {
             inner
-            for function in ast.walk(tree)
+            for function in walk(tree)
             if isinstance(function, ast.FunctionDef | ast.Lambda)
-            for inner in ast.walk(function)
+            for inner in walk(function)
         }
-        for node in ast.walk(tree):
+        for node in walk(tree):
             parts = _read_operands(node, shadowed) if node in deferred else [node]
             allowed.update(part.value for part in parts if isinstance(part, ast.Subscript))
     names = list(tables.values())

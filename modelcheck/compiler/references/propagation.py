@@ -379,8 +379,9 @@ class _KeyPropagator(_Propagator):
         expansion = self._hoist_call(statement)
         if not expansion and isinstance(statement, st.Assign):
             write = _substitute_assignment(statement, env)
-            live = variables.local_names(rest if tail is None else tail)
-            held = [x for name, x in env.items() if name in live and isinstance(x, _Reference)]
+            references = {name: x for name, x in env.items() if isinstance(x, _Reference)}
+            live = variables.local_names(rest if tail is None else tail) if references else ()
+            held = [x for name, x in references.items() if name in live]
             expansion = next(filter(None, (self._split_on_keys(write, x) for x in held)), None)
             if isinstance(write.place, st.LocalPlace) and not write.in_place:
                 expansion = key_lists.select_by_key(write, self.names)
@@ -721,6 +722,8 @@ def _substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> 
 
 def _substitute(node: _N, env: Env) -> _N:
     """Return `node` with locals replaced by their places, and decided tests folded."""
+    if not env:
+        return node
     shadowed = variables.bound_names(node)
     lists = {
         fact.local.name: fact
@@ -767,7 +770,7 @@ def _substitute(node: _N, env: Env) -> _N:
         is_condition = result is not original and is_expr(result) and result.type == BOOL
         return simplify_root(cast("Expr", result)) if is_condition else result
 
-    return cast("_N", visit(node)) if env else node
+    return cast("_N", visit(node))
 
 
 def _is_local(test: Node) -> bool:

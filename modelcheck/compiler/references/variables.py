@@ -26,8 +26,9 @@ def local_names(nodes: Iterable[Node]) -> set[str]:
 
 def bound_names(node: Node) -> set[str]:
     """Return the names that comprehensions and `let`s bind anywhere in `node`."""
-    names = {child.name for child in walk(node) if isinstance(child, ex.Let)}
-    return names.union(*(child.targets for child in walk(node) if isinstance(child, ex.Generator)))
+    nodes = [*walk(node)]
+    names = {child.name for child in nodes if isinstance(child, ex.Let)}
+    return names.union(*(child.targets for child in nodes if isinstance(child, ex.Generator)))
 
 
 def is_value_of_locals(expr: Expr) -> bool:

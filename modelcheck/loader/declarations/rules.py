@@ -30,6 +30,7 @@ from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.language_imports import decorator_callee
 from modelcheck.loader.syntax.parameters import ParameterDeclaration, find_parameters
+from modelcheck.loader.syntax.traversal import walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span
@@ -240,7 +241,7 @@ def _may_spin(method: Method) -> bool:
         stays = {x.frame.__name__: x.action == method.name for x in layout.locations}
         if any(stays.values()):
             # Each path through the action ends with `self.process = Frame(...); return`.
-            nodes = [*ast.walk(method.definition)]
+            nodes = walk(method.definition)
             callees = (node.func for node in nodes if isinstance(node, ast.Call))
             ends = [stays[x.id] for x in callees if isinstance(x, ast.Name) and x.id in stays]
             return (

@@ -1,14 +1,20 @@
 """The compiler does not make attempts that are known to fail."""
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
-from modelcheck.compiler import pipeline
+from modelcheck.compiler import pipeline, tiers
 from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.lowering.core.inference import Inference
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.runner.spec_loading import Target
+from modelcheck.runner.spec_runner import SpecContext, SpecRun
+from modelcheck.runner.speculation import Speculation
+from modelcheck.semantics.interpreter.environment import HeldReference, Misspeculation
+from modelcheck.semantics.results.verdict import Limits
 
 SPEC = """
 from modelcheck import Spec, action, invariant
@@ -52,3 +58,20 @@ def test_levels_that_cannot_lower_a_try_are_skipped(
     attempts.clear()
     assert compile_accelerator(spec) is not None
     assert [attempt.extensions.name for attempt in attempts] == ["OBJECTS"]
+
+
+@pytest.mark.parametrize(("restart", "lowerings"), [(HeldReference, 1), (Misspeculation, 2)])
+def test_a_restart_repeats_a_failed_lowering_only_on_other_presumptions(
+    restart: type[Exception], lowerings: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(tiers, "lower", lower := Mock(wraps=pipeline.lower))
+    file = load_spec_file(path := Path("cache.py"), {}, text=SPEC)
+    context = SpecContext(Target(path, None), (), file, file.main_spec(), Limits(), 0, None)
+    speculation, specs = Speculation(is_enabled=True), []
+    for _ in range(2):
+        with speculation.attempt(context) as presumed:
+            specs.append(SpecRun(presumed).spec.loaded)
+            raise restart
+    assert lower.call_count == lowerings
+    assert specs[0].reasons == specs[1].reasons != ()
+    assert specs[0].spec_class is not specs[1].spec_class

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
+from copy import deepcopy
 from dataclasses import is_dataclass, replace
 from functools import partial
 from inspect import getargs, isabstract, isfunction
@@ -477,10 +478,16 @@ def _lower_plain_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
     if (initialiser := find_initialiser(cls, "__init__", scope.context, span)) is None:
         match_arguments(node, scope, f"{cls.__name__}()", min_args=0)
         return ex.MakeRecord((), type_, span=span)
-    definition = _constructor_definition(initialiser, type_)
-    function = source_lookup.specialised_method(
-        initialiser.function, cls, definition, scope.context
-    )
+
+    def constructor() -> FunctionType:
+        copied = deepcopy(initialiser.definition)
+        definition = _constructor_definition(copied, initialiser.own, type_)
+        return source_lookup.specialised_method(
+            initialiser.function, cls, definition, scope.context
+        )
+
+    key = _lower_plain_constructor, cls, *dict(type_.fields)
+    function = scope.context.inference.memoised(key, constructor)
     return lower_helper_call(Helper(function, None, scope.instance), node, scope)
 
 
@@ -490,7 +497,7 @@ def _lower_post_init(cls: type, node: ast.Call, scope: Scope) -> Expr:
     type_ = type_analysis.analyse_record_class(cls, context, span)
     values = lower_given_fields(cls, type_, node, scope)
     initialiser = cast("Initialiser", find_initialiser(cls, "__post_init__", context, span, values))
-    definition, parameters = initialiser.definition, dict[str, Type]()
+    definition, parameters = deepcopy(initialiser.definition), dict[str, Type]()
     for name, field_type in type_.fields:
         if name in values:
             parameter = f"given.{name}"
@@ -504,7 +511,7 @@ def _lower_post_init(cls: type, node: ast.Call, scope: Scope) -> Expr:
             definition.body.insert(0, located(ast.Assign([target], value), definition))
     call = f"{cls.__name__}.{definition.name}"
     definition.args.args += [located(ast.arg(name), definition) for name in parameters]
-    definition = _constructor_definition(initialiser, type_)
+    definition = _constructor_definition(definition, initialiser.own, type_)
     inner = scope.callee_scope(
         scope.instance, initialiser.unit, definition, None, old=False, call=call
     )
@@ -516,9 +523,12 @@ def _lower_post_init(cls: type, node: ast.Call, scope: Scope) -> Expr:
     return ex.Call(function, tuple(values.values()), False, type_, span=span)
 
 
-def _constructor_definition(initialiser: Initialiser, type_: RecordType) -> ast.FunctionDef:
-    own, fields = initialiser.own, [name for name, _ in type_.fields]
-    definition = _FieldsAsLocals(own, fields).visit(initialiser.definition)
+def _constructor_definition(
+    method: ast.FunctionDef, own: str, type_: RecordType
+) -> ast.FunctionDef:
+    """Turn a flattened initialiser, in place, into a function that returns the record."""
+    fields = [name for name, _ in type_.fields]
+    definition = _FieldsAsLocals(own, fields).visit(method)
     (definition.args.posonlyargs or definition.args.args).pop(0)
     last = definition.body[-1]
     keywords = [ast.keyword(name, _take_value(f"{own}.{name}", definition)) for name in fields]

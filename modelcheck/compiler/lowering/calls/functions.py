@@ -132,7 +132,7 @@ def _copy_assigned_parameters(definition: ast.FunctionDef, scope: Scope) -> list
     Requires: the parameters are declared in `scope`.
     """
     body = definition.body
-    for name in sorted(scope.parameters.intersection(block_locals(body))):
+    for name in sorted(scope.parameters & function_locals(definition)):
         start = next(n for n, statement in enumerate(body) if name in block_locals([statement]))
         local = fresh_local_name(name, scope)
         scope.local_names |= {local}

@@ -409,7 +409,9 @@ def _annotations(
     function: Callable[..., object], names: list[str], context: LoweringContext
 ) -> dict[str, object]:
     """Return the annotations of the parameters and the result, with `Any` for missing ones."""
-    return dict.fromkeys((*names, "return"), Any) | evaluated_annotations(function, context.loaded)
+    evaluate = partial(evaluated_annotations, function, context.loaded)
+    written = context.inference.memoised((_annotations, function), evaluate)
+    return dict.fromkeys((*names, "return"), Any) | written
 
 
 def _lower_arguments(

@@ -296,7 +296,7 @@ def check_type(expr: Expr, type_: Type) -> Expr:
 
 def apply_narrowing(expr: Expr, scope: Scope) -> Expr:
     """Wrap `expr` in `Narrow` if preceding tests have narrowed its type."""
-    narrowed_type = scope.narrowed.get(expr)
+    narrowed_type = scope.narrowed.get(expr) if scope.narrowed else None  # hashing is slow
     if narrowed_type is None or narrowed_type == expr.type:
         return expr
     return ex.Narrow(expr, narrowed_type, span=expr.span)

@@ -11,13 +11,13 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
 from itertools import combinations
 from types import FunctionType
-from typing import Any, Final, TypeAlias, is_typeddict
+from typing import Any, Final, TypeAlias, TypeVar, is_typeddict
 
 from modelcheck.compiler.lowering.core.narrowing import make_union
 from modelcheck.ir import types as ty
@@ -31,6 +31,8 @@ from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.traversal import CACHED_MODULES, walk
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
+
+_T = TypeVar("_T")
 
 Shape: TypeAlias = tuple[str, ...]
 
@@ -257,6 +259,7 @@ class Inference:
     """Whether the code presumes something that CPython does not; see `runner.speculation`."""
     unsettled: Diagnostic | None = None
     """Set if this round changed a fact: the error to report if the rounds run out."""
+    memo: dict[Hashable, Any] = field(default_factory=dict[Hashable, Any])
     rounds: int = 0
     max_rounds: int = _MAX_ROUNDS
     forwards_slots: bool = False
@@ -264,6 +267,12 @@ class Inference:
 
     That may reorder the members of a union, so it is off where a few rounds suffice.
     """
+
+    def memoised(self, key: Hashable, compute: Callable[[], _T]) -> _T:
+        """Return `compute()`, once for all rounds.  It must not depend on an inferred fact."""
+        if key not in self.memo:
+            self.memo[key] = compute()
+        return self.memo[key]
 
     def needs_extensions(self, level: Extensions = Extensions.CHECKS) -> bool:
         """Record that these extensions may help; return whether this attempt uses them."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import lru_cache
 from typing import TypeVar
 
 from modelcheck.compiler.lowering.core import dispatch
@@ -30,6 +31,8 @@ from modelcheck.ir.types import Type
 from modelcheck.loader.errors import expressions
 from modelcheck.loader.errors.typing import NotIterable
 from modelcheck.loader.syntax.parser import parse
+from modelcheck.loader.syntax.traversal import CACHED_MODULES
+from modelcheck.source.span import SourceFile
 
 _T = TypeVar("_T")
 
@@ -165,11 +168,16 @@ def lower_iterable(node: ast.expr, scope: Scope) -> Expr:
 
 def _names_processes(node: ast.expr, scope: Scope) -> bool:
     """Return whether `node` is the `x` of `@process(x)` or `@process(tuple(x))`."""
-    methods = (x for x in ast.walk(parse(scope.unit.source)) if isinstance(x, ast.FunctionDef))
-    marks = (x for method in methods for x in method.decorator_list if isinstance(x, ast.Call))
-    domains = (x for mark in marks if ast.unparse(mark.func) == "process" for x in mark.args)
     forms = ast.unparse(node), f"tuple({ast.unparse(node)})"
+    domains = _process_domains(scope.unit.source)
     return any(x.lineno == node.lineno and ast.unparse(x) in forms for x in domains)
+
+
+@lru_cache(maxsize=CACHED_MODULES)
+def _process_domains(source: SourceFile) -> tuple[ast.expr, ...]:
+    methods = (x for x in ast.walk(parse(source)) if isinstance(x, ast.FunctionDef))
+    marks = (x for method in methods for x in method.decorator_list if isinstance(x, ast.Call))
+    return tuple(x for mark in marks if ast.unparse(mark.func) == "process" for x in mark.args)
 
 
 def as_iterable(value: Expr) -> Expr:

@@ -171,7 +171,9 @@ def check_inferred_fields(context: LoweringContext, span: Span) -> None:
 def _open_attributes(record: RecordType, context: LoweringContext) -> Iterator[NeedsAnnotation]:
     """Yield a diagnostic at the first declaration of each attribute whose type is open."""
     pending = {name: type_ for name, type_ in record.fields if is_partial_type(type_)}
-    for cls in () if frame_label(record.name) else reversed(context.classes[record.name].__mro__):
+    if not pending or frame_label(record.name):
+        return
+    for cls in reversed(context.classes[record.name].__mro__):
         if (module := context.loaded.local_module(cls.__module__)) is None:
             continue
         definitions = (x for x in module_classes(module.tree) if x.name == cls.__name__)

@@ -11,6 +11,7 @@ import builtins
 from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Hashable, Iterator, Mapping
 from dataclasses import replace
+from functools import lru_cache
 from types import ModuleType
 from typing import Any, Final
 
@@ -23,7 +24,7 @@ from modelcheck.ir.types import DefaultFactory, ListKind, ListType, MapType, Typ
 from modelcheck.ir.values import BagValue, MapValue, Value
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import module_classes
+from modelcheck.loader.syntax.traversal import CACHED_MODULES, module_classes, walk
 from modelcheck.source.frozen import frozen
 
 _PURE_FUNCTIONS: Final = (
@@ -184,9 +185,14 @@ def with_container_options(
     return type_
 
 
+@lru_cache(maxsize=CACHED_MODULES)
+def _assignments(definition: ast.ClassDef) -> tuple[ast.stmt, ...]:
+    return tuple(x for x in walk(definition) if isinstance(x, ast.Assign | ast.AnnAssign))
+
+
 def _assigned_values(definition: ast.ClassDef, name: str) -> Iterator[tuple[ast.expr, int]]:
     """Yield each value that a class assigns to a field, with the number of keys in the target."""
-    for node in ast.walk(definition):
+    for node in _assignments(definition):
         match node:
             case ast.AnnAssign(ast.Name(field), _, ast.expr() as value) if field == name:
                 if node in definition.body:

@@ -24,7 +24,7 @@ from modelcheck.compiler.lowering.resolution.source_lookup import bind_class, fi
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import located
+from modelcheck.loader.syntax.traversal import located, walk
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
@@ -47,17 +47,25 @@ class Initialiser:
 def find_initialiser(
     cls: type, name: str, context: LoweringContext, span: Span, given: Collection[str] = ()
 ) -> Initialiser | None:
-    """Return a fresh copy of the method `name`, if there is one.  The fields `given` are set.
+    """Return the method `name`, if there is one; callers share it.  The fields `given` are set.
 
     Raises: `LoweringError` if it lets `self` escape, or may leave an attribute unassigned.
     """
+    return context.inference.memoised(
+        (_flatten, cls, name, *given), lambda: _flatten(cls, name, context, span, given)
+    )
+
+
+def _flatten(
+    cls: type, name: str, context: LoweringContext, span: Span, given: Collection[str]
+) -> Initialiser | None:
     owner, function = find_member(name, cls.__mro__) or (object, None)
     if owner is object:
         return None
     unit, original = find_definition(function, context, span, cls.__name__)
     inliner = _Inliner(cls, owner, original, unit, context)
     definition, own = inliner.visit(deepcopy(original)), inliner.own
-    nodes = list(ast.walk(definition))
+    nodes = walk(definition)
     annotations = {x.target: [x.annotation] for x in nodes if isinstance(x, ast.AnnAssign)}
     certain = _definitely_assigned(definition.body, own).union(given)
     fields: dict[str, list[ast.expr]] = {}
@@ -97,7 +105,7 @@ class _Inliner(ast.NodeTransformer):
         context: LoweringContext,
     ) -> None:
         self.cls, self.unit, self.context = cls, unit, context
-        parameters = [node.arg for node in ast.walk(root.args) if isinstance(node, ast.arg)]
+        parameters = [node.arg for node in walk(root.args) if isinstance(node, ast.arg)]
         self.own = parameters[0] if parameters else ""
         self.hidden_globals = {
             name
@@ -170,7 +178,7 @@ class _Inliner(ast.NodeTransformer):
         prefix = f"{original.name.strip('_')}{self.count}"
         renamed = {name: f"{prefix}.{name}" for name in (*parameters, *function_locals(original))}
         renamed[own] = self.own
-        for node in (child for statement in definition.body for child in ast.walk(statement)):
+        for node in (child for statement in definition.body for child in walk(statement)):
             if isinstance(node, _NOT_INLINED):
                 raise self.error(call, f"replace the call of `{text}` by its assignments")
             if isinstance(node, ast.arg):
@@ -190,7 +198,7 @@ def _stores(node: ast.AST, own: str) -> list[ast.Attribute]:
     """Return the assignment targets within `node` that are attributes of the variable `own`."""
     return [
         child
-        for child in ast.walk(node)
+        for child in walk(node)
         if isinstance(child, ast.Attribute)
         and isinstance(child.ctx, ast.Store)
         and getattr(child.value, "id", None) == own

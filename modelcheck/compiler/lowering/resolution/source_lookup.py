@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Sequence
 from copy import copy
+from functools import lru_cache
 from types import FunctionType
 from typing import Any, Final, TypeVar
 
@@ -14,7 +15,7 @@ from modelcheck.loader.declarations.rules import missing_self_error, special_par
 from modelcheck.loader.errors.classes import SourceNotFound
 from modelcheck.loader.errors.expressions import NotAFunction
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.syntax.traversal import module_classes, walk
+from modelcheck.loader.syntax.traversal import CACHED_MODULES, module_classes, walk
 from modelcheck.source.span import Span
 
 GENERATED_DEFINITION: Final = "modelcheck_definition"
@@ -69,7 +70,7 @@ def find_definition(
 
 def class_body(dotted_name: str, unit: UserModule) -> list[ast.stmt]:
     """Return the statements of a module's class, which may be nested in another."""
-    body: list[ast.stmt] = [*module_classes(unit.tree)]
+    body: list[ast.stmt] = [*_classes(unit.tree)]
     for name in dotted_name.split("."):
         cls = _last_definition(body, ast.ClassDef, name)
         body = cls.body if cls else []
@@ -114,6 +115,11 @@ def specialised_method(
     function.__qualname__ = f"{cls.__name__}.{method.__name__}"
     key = method, cls, ast.unparse(definition.args)
     return context.specialised_methods.setdefault(key, function)
+
+
+@lru_cache(maxsize=CACHED_MODULES)
+def _classes(tree: ast.Module) -> tuple[ast.ClassDef, ...]:
+    return tuple(module_classes(tree))
 
 
 def _last_definition(
