@@ -75,3 +75,36 @@ def test_a_restart_repeats_a_failed_lowering_only_on_other_presumptions(
     assert lower.call_count == lowerings
     assert specs[0].reasons == specs[1].reasons != ()
     assert specs[0].spec_class is not specs[1].spec_class
+
+
+def test_a_try_in_dead_code_skips_no_level(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = """
+from modelcheck import Spec, process
+
+class Full(Exception):
+    pass
+
+def release(n):
+    try:
+        return n + 1
+    except Full:
+        return 0
+
+class S(Spec):
+    last: int = 0
+
+    @process
+    def work(self):
+        held = None
+        try:
+            yield "start"
+            if self.last:
+                return
+            self.last = 1
+        finally:
+            if held is not None:
+                self.last = release(1)
+"""
+    monkeypatch.setattr(pipeline, "LoweringContext", rounds := Mock(wraps=pipeline.LoweringContext))
+    pipeline.lower(load_spec_file(Path("spec.py"), {}, text=text), "S")
+    assert rounds.call_args.args[-1].extensions.name == "CHECKS"

@@ -89,7 +89,10 @@ def lower_if(node: ast.If, condition: ast.expr, scope: Scope) -> Block:
             branches.append(())
             ends.append((before, True))
             continue
+        live_tries = len(scope.context.inference.user_tries)
         statements, falls_through = dispatch.lower_block(block, scope)
+        if is_dead:  # The next level leaves this block out, so it must not be skipped.
+            del scope.context.inference.user_tries[live_tries:]
         branches.append(statements)
         ends.append((save_flow_state(scope), falls_through))
     restore_flow_state(scope, merge_flow_states(ends, before))
