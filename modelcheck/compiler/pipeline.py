@@ -414,7 +414,7 @@ def _with_keyed_frames(
     module: Typed, context: LoweringContext, check: Callable[[Typed], tuple[Diagnostic, ...]]
 ) -> tuple[Typed, tuple[Diagnostic, ...]] | None:
     """Return `module` with references in its frames, and its diagnostics, if that is possible."""
-    from modelcheck.compiler.references import dangling, frames  # start-up time
+    from modelcheck.compiler.references import frames, validity_checks  # start-up time
 
     # An accelerator must have the states of the Python tier, whose frames hold objects.
     if not context.loaded.presumed_integers or context.loaded.defers_order_checks:
@@ -425,7 +425,7 @@ def _with_keyed_frames(
     context.classes.update(keyed.classes())
     context.inference.is_speculative = True
     violations = check(with_all_claim_bodies(result))
-    return dangling.with_presumptions(frames.without_marks(result), keyed), violations
+    return validity_checks.with_presumptions(frames.without_marks(result), keyed), violations
 
 
 def _has_aliases(violations: Iterable[Diagnostic]) -> bool:

@@ -8,7 +8,7 @@
 A *slot* is an attribute of a frame.  Copy propagation shows which places a step stores in each
 slot.  The next round loads that slot from those places, which shows what the following step stores,
 until nothing changes.  A slot that may also hold an object without a place keeps its objects.  The
-alias analysis then judges the result, and `dangling.py` tests that the keys stay valid.
+alias analysis then judges the result, and `validity_checks.py` tests that no key dangles.
 """
 
 from __future__ import annotations

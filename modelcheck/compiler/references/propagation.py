@@ -1,4 +1,4 @@
-"""Must-alias analysis and copy propagation: replace a local by the place that holds its object.
+"""Copy propagation of references: replace a local by the place that holds its object.
 
     job = self.jobs[self.current]             key = self.current
     job.runs += 1                    ->       job = self.jobs[key]
@@ -15,85 +15,39 @@ The second attempt, `_KeyPropagator`, also follows temporary lists, and compares
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from enum import Enum
-from typing import Final, TypeAlias, TypeGuard, TypeVar, cast
+from typing import Final, TypeGuard, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
-from modelcheck.compiler.references import identity, key_lists, selection, variables
+from modelcheck.compiler.references import identity, key_lists, must_alias, selection, variables
 from modelcheck.compiler.references.inlining import Body, inline_call
+from modelcheck.compiler.references.must_alias import (
+    Env,
+    Fact,
+    Listed,
+    Reference,
+    invalidate,
+    refresh,
+    substitute,
+)
 from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, expand_statements, is_expr, replace_children, walk
-from modelcheck.ir.type_relations import is_assignable, is_consistent, union_members
-from modelcheck.ir.types import BOOL, NONE, IntType, ListKind, ListType, Type, is_mutable
+from modelcheck.ir.traversal import expand_statements, replace_children, walk
+from modelcheck.ir.type_relations import union_members
+from modelcheck.ir.types import NONE, IntType, ListKind, ListType, Type, is_mutable
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.passes.simplify import FALSE, TRUE, simplify_root
-from modelcheck.source.frozen import frozen
-
-_N = TypeVar("_N", bound=Node)
+from modelcheck.passes.simplify import FALSE, TRUE
 
 _MAX_DUPLICATIONS: Final = 64
 """The most tail duplications in one function, which bounds its growth."""
 
 _FORGOTTEN: Final = ex.Literal(None, NONE)
 """Assigned to a reference that is bound again before its next use; it emits nothing."""
-
-
-class _Fact(Enum):
-    IS_NONE = "the local is `None`"
-    IS_TRUE = "it is `True`"
-    IS_FALSE = "it is `False`"
-    AMBIGUOUS = "its place depends on the path"
-
-
-_CONSTANTS: Final[Mapping[Expr, _Fact]] = {
-    ex.Literal(None, NONE): _Fact.IS_NONE,
-    TRUE: _Fact.IS_TRUE,
-    FALSE: _Fact.IS_FALSE,
-}
-
-
-@frozen
-class _Reference:
-    """A local's object is the one at `place`, whose keys depend on locals only."""
-
-    place: st.Place
-    type: Type
-    """The type of the object, which may be narrower than that of the place."""
-    local: st.LocalPlace
-
-
-@frozen
-class _Listed:
-    """A local is a temporary list of `items`, whose keys are in another local."""
-
-    items: key_lists.KeyList
-    local: st.LocalPlace
-    has_escaped: bool = False
-    """Whether the list itself may have an alias."""
-
-    def may_be_changed_by(self, write: st.Assign) -> bool:
-        containers = access_paths.steps(write.place)[: None if write.in_place else -1]
-        may_be_alias = any(is_consistent(last.type, self.local.type) for last in containers[-1:])
-        return access_paths.has_same_root(write.place, self.local) or (
-            self.has_escaped and may_be_alias
-        )
-
-    def refresh(self) -> Body:
-        """Return what gives the local the current values, unless that would cut off an alias."""
-        binding = st.Assign(self.local, self.items.view(), span=self.local.span)
-        return () if self.has_escaped else (binding,)
-
-
-_Known: TypeAlias = _Reference | _Listed | _Fact
-Env: TypeAlias = Mapping[str, _Known]
 
 
 @dataclass
@@ -188,18 +142,20 @@ class _Propagator:
             # An empty result would mean "no expansion", so an empty `if` stands for it.
             return inlined or (st.If(TRUE, (), (), span=statement.span),)
         if isinstance(statement, st.If):
-            test = _substitute(statement.test, env)
+            test = substitute(statement.test, env)
             if test in {TRUE, FALSE} and (statement.then or statement.otherwise):
                 taken = statement.then if test == TRUE else statement.otherwise
                 return taken or (st.If(TRUE, (), (), span=statement.span),)
         if not isinstance(statement, st.Assign) or statement.is_move:
             return None
         if rest and isinstance(rest[0], st.Assign):
-            read = _substitute_assignment(statement, env)
+            read = must_alias.substitute_assignment(statement, env)
             later = variables.local_names(rest[:1])
             is_own = isinstance(read.place, st.LocalPlace) and read.place.name in later
             if not is_own and (
-                moved := selection.as_move(read, _substitute_assignment(rest[0], env), self.names)
+                moved := selection.as_move(
+                    read, must_alias.substitute_assignment(rest[0], env), self.names
+                )
             ):
                 return moved
         is_needed = _mutates(rest if tail is None else tail) or tail is None
@@ -208,12 +164,14 @@ class _Propagator:
     def _simple(self, statement: Stmt, env: Env, out: list[Stmt]) -> Env | None:
         match statement:
             case st.Assign():
-                return self._assign(_substitute_assignment(statement, env), statement, env, out)
+                return self._assign(
+                    must_alias.substitute_assignment(statement, env), statement, env, out
+                )
             case st.CallStmt(call, place):
-                target = place and _substitute_target(place, env)
-                rewritten = replace(statement, call=_substitute(call, env), result=target)
+                target = place and must_alias.substitute_target(place, env)
+                rewritten = replace(statement, call=substitute(call, env), result=target)
                 for write in access_paths.writes([rewritten]):
-                    env = _invalidate(write, env, out, may_move=False)
+                    env = invalidate(write, env, out, may_move=False)
                 out.append(rewritten)
                 return env
             case st.Break():
@@ -222,7 +180,7 @@ class _Propagator:
                 self.exits.continues.append(env)
             case _:
                 pass
-        statement = _substitute(statement, env)
+        statement = substitute(statement, env)
         out.append(statement)
         ends = isinstance(statement, st.Break | st.Continue | st.Return | st.Fail)
         return None if ends or statement == st.Require(FALSE) else env
@@ -230,7 +188,7 @@ class _Propagator:
     def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
         place, value = write.place, write.value
         if write.is_move:
-            return _move(write, env, out)
+            return must_alias.move(write, env, out)
         is_object = _holds_object(value.type)
         source = access_paths.as_place(value) if is_object and not write.in_place else None
         is_alias = isinstance(place, st.LocalPlace) or _is_reference(original.value, env)
@@ -239,20 +197,20 @@ class _Propagator:
         if isinstance(place, st.LocalPlace) and not write.in_place:
             if source is not None and place.name not in variables.local_names([source]):
                 source = self._capture_keys(source, out)
-                env = _invalidate(write, env, out)
-                binding = replace(write, value=_read(source, value.type))
+                env = invalidate(write, env, out)
+                binding = replace(write, value=must_alias.read_as(source, value.type))
                 out.append(binding)
                 if _is_reference(original.value, env) and "." not in place.name:
                     self.copies.append(binding)  # a refinement mapping's result has a dot
-                return {**env, place.name: _Reference(source, value.type, place)}
-            env = _invalidate(write, env, out)
+                return {**env, place.name: Reference(source, value.type, place)}
+            env = invalidate(write, env, out)
             out.append(write)
-            constant = _CONSTANTS.get(value) if isinstance(value, ex.Literal) else None
+            constant = must_alias.CONSTANTS.get(value) if isinstance(value, ex.Literal) else None
             return env if constant is None else {**env, place.name: constant}
         stored = _stored_local(write, env)
         if stored is not None and not may_choose(write):
             write = replace(write, place=self._capture_keys(place, out))
-        after = _invalidate(write, env, out)
+        after = invalidate(write, env, out)
         out.append(write)
         if stored is None or not _has_stable_keys(write.place):
             return after
@@ -261,8 +219,8 @@ class _Propagator:
             home = st.KeyPlace(home, ex.Literal(-1, IntType(-1, -1)), stored.type, span=write.span)
         local = cast("st.LocalPlace", access_paths.as_place(stored))
         return {
-            **_move_references(local, home, after),
-            local.name: _Reference(home, stored.type, local),
+            **must_alias.move_references(local, home, after),
+            local.name: Reference(home, stored.type, local),
         }
 
     def _capture_keys(self, place: st.Place, out: list[Stmt]) -> st.Place:
@@ -287,8 +245,8 @@ class _Propagator:
             rewritten, end = self._branch(statement, env, after)
         else:
             rewritten, end = self._loop(statement, env)
-        ambiguous = {name for name, fact in (end or {}).items() if fact is _Fact.AMBIGUOUS}
-        ambiguous -= {name for name, fact in env.items() if fact is _Fact.AMBIGUOUS}
+        ambiguous = {name for name, fact in (end or {}).items() if fact is Fact.AMBIGUOUS}
+        ambiguous -= {name for name, fact in env.items() if fact is Fact.AMBIGUOUS}
         has_budget = self.duplications < _MAX_DUPLICATIONS
         if (
             has_budget
@@ -309,22 +267,24 @@ class _Propagator:
         return end, rest
 
     def _branch(self, statement: st.If, env: Env, tail: Body | None) -> tuple[Body, Env | None]:
-        test = _substitute(statement.test, env)
+        test = substitute(statement.test, env)
         then, first = self.block(statement.then, env, tail)
         otherwise, second = self.block(statement.otherwise, env, tail)
         is_empty = test == TRUE and not then and not otherwise
         rewritten = () if is_empty else (st.If(test, then, otherwise, span=statement.span),)
-        return rewritten, _join([first, second])
+        return rewritten, must_alias.join([first, second])
 
     def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
-        loop = replace(loop, iterable=_substitute(loop.iterable, env))
+        loop = replace(loop, iterable=substitute(loop.iterable, env))
         if _mutates(loop.body):
             prelude: list[Stmt] = []
             captured = loop
             if (place := access_paths.as_place(loop.iterable)) and _holds_object(
                 loop.iterable.type
             ):
-                iterable = _read(self._capture_keys(place, prelude), loop.iterable.type)
+                iterable = must_alias.read_as(
+                    self._capture_keys(place, prelude), loop.iterable.type
+                )
                 captured = replace(loop, iterable=iterable)
             if keyed := selection.loop_over_keys(captured, self.names):
                 rewritten, end = self._iterate(keyed.loop, env)
@@ -336,7 +296,7 @@ class _Propagator:
         """Rewrite a loop's body with the facts that every iteration preserves."""
         outer, head = self.exits, env
         for name in loop.targets:
-            head = _invalidate(
+            head = invalidate(
                 st.Assign(st.LocalPlace(name, NONE), ex.Literal(None, NONE)), head, []
             )
         while True:
@@ -346,21 +306,21 @@ class _Propagator:
             kept = {
                 name: fact
                 for name, fact in head.items()
-                if all(_is_same_fact(fact, facts.get(name)) for facts in ends)
+                if all(must_alias.is_same_fact(fact, facts.get(name)) for facts in ends)
             }
             if len(kept) == len(head):
                 break
             head = kept
         breaks, self.exits = self.exits.breaks, outer
         refreshed: list[Stmt] = [
-            _refresh(fact)
+            refresh(fact)
             for name, fact in env.items()
-            if name not in head and isinstance(fact, _Reference)
+            if name not in head and isinstance(fact, Reference)
         ]
         for name, fact in env.items():
-            if name not in head and isinstance(fact, _Listed):
+            if name not in head and isinstance(fact, Listed):
                 refreshed += fact.refresh()
-        return (*refreshed, replace(loop, body=body)), _join([head, *breaks])
+        return (*refreshed, replace(loop, body=body)), must_alias.join([head, *breaks])
 
 
 class _KeyPropagator(_Propagator):
@@ -378,8 +338,8 @@ class _KeyPropagator(_Propagator):
     def _expand(self, statement: Stmt, rest: Body, env: Env, tail: Body | None) -> Body | None:
         expansion = self._hoist_call(statement)
         if not expansion and isinstance(statement, st.Assign):
-            write = _substitute_assignment(statement, env)
-            references = {name: x for name, x in env.items() if isinstance(x, _Reference)}
+            write = must_alias.substitute_assignment(statement, env)
+            references = {name: x for name, x in env.items() if isinstance(x, Reference)}
             live = variables.local_names(rest if tail is None else tail) if references else ()
             held = [x for name, x in references.items() if name in live]
             expansion = next(filter(None, (self._split_on_keys(write, x) for x in held)), None)
@@ -391,7 +351,7 @@ class _KeyPropagator(_Propagator):
         return expansion or super()._expand(statement, rest, env, tail)
 
     def _hoist_call(self, statement: Stmt) -> Body | None:
-        """Give a call that lists objects a statement of its own, in which it can be inlined."""
+        """Move a call that lists objects to a statement of its own, where it can be inlined."""
         if not isinstance(statement, st.For | st.Assign):
             return None
         value = statement.iterable if isinstance(statement, st.For) else statement.value
@@ -406,7 +366,7 @@ class _KeyPropagator(_Propagator):
         rewritten = variables.replace_nodes(value, {call: self.names.save(call, "items", out)})
         return (*out, replace_children(statement, lambda x: rewritten if x is value else x))
 
-    def _split_on_keys(self, write: st.Assign, held: _Reference) -> Body | None:
+    def _split_on_keys(self, write: st.Assign, held: Reference) -> Body | None:
         """Return `write`, with a test of whether it takes the object of `held` out of its place."""
         place, out = held.place, list[Stmt]()
         if not isinstance(place, st.KeyPlace) or not access_paths.may_rebind(write, place):
@@ -424,7 +384,7 @@ class _KeyPropagator(_Propagator):
                 access_paths.is_same_place(write.place, place.base)
             ):  # an append, which changes only what a negative index means
                 place = replace(place, key=self.names.save(index, "key", out))
-                return (*out, forget, write, _refresh(replace(held, place=place)))
+                return (*out, forget, write, refresh(replace(held, place=place)))
             case _:
                 return None
         if not _may_be_same(place, target):
@@ -442,18 +402,20 @@ class _KeyPropagator(_Propagator):
             is_moved = ex.And((identity.same_place_test(place.base, saved.base), is_later))
             index = builders.arith(index, "-", builders.as_int(is_moved))
             place = replace(place, key=self.names.save(index, "key", out))
-        taken = (forget, _refresh(replace(held, place=saved)), write)
-        kept = (forget, write, _refresh(replace(held, place=place)))
+        taken = (forget, refresh(replace(held, place=saved)), write)
+        kept = (forget, write, refresh(replace(held, place=place)))
         return (*out, st.If(is_same, taken, kept, span=write.span))
 
     def _simple(self, statement: Stmt, env: Env, out: list[Stmt]) -> Env | None:
         if isinstance(statement, st.Assign) and statement.value is _FORGOTTEN:
-            return _without(env, {st.root_place(statement.place).name})
-        env = _mark_escapes(_substitute(statement, env), env, out)
+            return must_alias.without(env, {st.root_place(statement.place).name})
+        env = must_alias.mark_escapes(substitute(statement, env), env, out)
         if isinstance(statement, st.CallStmt) and any(
             effects.is_mutable_inside(argument.type) for argument in statement.call.arguments
         ):
-            env = _without(env, {fact.local.name for fact in _lists(env) if fact.has_escaped})
+            env = must_alias.without(
+                env, {fact.local.name for fact in must_alias.list_facts(env) if fact.has_escaped}
+            )
         return super()._simple(statement, env, out)
 
     def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
@@ -464,10 +426,10 @@ class _KeyPropagator(_Propagator):
         if items is None or local.name in variables.local_names([items.element]):
             return super()._assign(write, original, env, out)
         keys = self.names.save(builders.as_list(items.keys), "keys", out)
-        fact = _Listed(replace(items, keys=keys), local)
+        fact = Listed(replace(items, keys=keys), local)
         if write.in_place:
             before = env.get(local.name)
-            fact = replace(fact, has_escaped=not isinstance(before, _Listed) or before.has_escaped)
+            fact = replace(fact, has_escaped=not isinstance(before, Listed) or before.has_escaped)
         write = replace(write, value=fact.items.view())
         if not fact.has_escaped:
             self.views.append((local, write.value))
@@ -475,10 +437,10 @@ class _KeyPropagator(_Propagator):
 
     def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
         out: list[Stmt] = []
-        iterable = _substitute(loop.iterable, env)
-        viewed = _as_view(iterable, env)
-        env = _mark_escapes(viewed, env, out)
-        used = [fact for fact in _lists(env) if fact.items.keys in walk(viewed)]
+        iterable = substitute(loop.iterable, env)
+        viewed = must_alias.as_view(iterable, env)
+        env = must_alias.mark_escapes(viewed, env, out)
+        used = [fact for fact in must_alias.list_facts(env) if fact.items.keys in walk(viewed)]
         is_temporary = not isinstance(viewed, ex.MapValues) and not access_paths.as_place(viewed)
         keyed = selection.loop_over_key_list(replace(loop, iterable=viewed), self.names)
         if keyed and is_temporary:
@@ -487,7 +449,9 @@ class _KeyPropagator(_Propagator):
             if selection.keeps_elements(keyed, body) and all(_keeps_list(x, body) for x in used):
                 return (*out, *rewritten), end
         out += (binding for fact in used for binding in fact.refresh())
-        rewritten, end = super()._loop(loop, _without(env, {fact.local.name for fact in used}))
+        rewritten, end = super()._loop(
+            loop, must_alias.without(env, {fact.local.name for fact in used})
+        )
         return (*out, *rewritten), end
 
 
@@ -503,69 +467,11 @@ def _may_be_same(left: st.Place, right: st.Place) -> bool:
     return is_possible and not access_paths.is_same_place(left, right)
 
 
-def _lists(env: Env) -> list[_Listed]:
-    return [fact for fact in env.values() if isinstance(fact, _Listed)]
-
-
-def _without(env: Env, names: set[str]) -> Env:
-    return {name: fact for name, fact in env.items() if name not in names}
-
-
-def _keeps_list(fact: _Listed, body: Body) -> bool:
+def _keeps_list(fact: Listed, body: Body) -> bool:
     """Return whether a loop's body leaves the list that it iterates over as it is."""
     writes = (write for write in access_paths.writes(body) if write not in fact.refresh())
     is_read = st.read_variable(fact.local) in walk(*body)
     return not is_read and not any(map(fact.may_be_changed_by, writes))
-
-
-def _mark_escapes(node: Node, env: Env, out: list[Stmt]) -> Env:
-    """Return the facts after `node`, which may keep each list that it does not read as a view."""
-    read = {child.name for child in walk(node) if isinstance(child, ex.Local)}
-    escaping = [fact for fact in _lists(env) if fact.local.name in read and not fact.has_escaped]
-    out += (binding for fact in escaping for binding in fact.refresh())
-    return {**env, **{fact.local.name: replace(fact, has_escaped=True) for fact in escaping}}
-
-
-def _invalidate_lists(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
-    for fact in _lists(env):
-        element = fact.items.element
-        locals_ = (access_paths.as_place(x) for x in walk(element) if isinstance(x, ex.Local))
-        places = (*key_lists.places_of(element), *filter(None, locals_))
-        if fact.may_be_changed_by(write) or any(access_paths.may_rebind(write, x) for x in places):
-            out += fact.refresh()
-            env = _without(env, {fact.local.name})
-    return env
-
-
-def _as_view(node: _N, env: Env) -> _N | Expr:
-    fact = env.get(node.name) if isinstance(node, ex.Local) else None
-    return fact.items.view() if isinstance(fact, _Listed) else node
-
-
-def _read_lists(node: Node, env: Env) -> Node:
-    """Return `node` with views in place of those operands that it does not keep."""
-    match node:
-        case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), _Listed):
-            if access_paths.as_place(fact.items.element) and not may_choose(index):
-                return fact.items.at(builders.item_at(fact.items.keys, index))
-        case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), _Listed):
-            return replace(node, operand=fact.items.keys)
-        case ex.Call(function) if not effects.is_mutable_inside(node.type):
-            if effects.may_mutate(function):
-                return node
-        case (
-            ex.Generator()
-            | ex.Slice()
-            | ex.Convert()
-            | ex.Concat()
-            | ex.Removed()
-            | ex.Reversed()
-            | ex.Compare()
-        ):
-            pass
-        case _:
-            return node
-    return replace_children(node, lambda operand: _as_view(operand, env))
 
 
 def _holds_object(type_: Type) -> bool:
@@ -582,7 +488,7 @@ def _has_stable_keys(place: st.Place) -> bool:
 
 def _is_reference(value: Expr, env: Env) -> bool:
     place = access_paths.as_place(value)
-    return isinstance(place, st.LocalPlace) and isinstance(env.get(place.name), _Reference)
+    return isinstance(place, st.LocalPlace) and isinstance(env.get(place.name), Reference)
 
 
 def _stored_local(write: st.Assign, env: Env) -> Expr | None:
@@ -599,181 +505,3 @@ def _stored_local(write: st.Assign, env: Env) -> Expr | None:
     is_own = isinstance(local, st.LocalPlace) and local.name not in env
     is_elsewhere = local is not None and not access_paths.has_same_root(local, write.place)
     return value if is_own and is_elsewhere and _holds_object(value.type) else None
-
-
-def _read(place: st.Place, type_: Type) -> Expr:
-    value = access_paths.read_place(place)
-    return value if is_assignable(value.type, type_) else ex.Narrow(value, type_, span=value.span)
-
-
-def _refresh(reference: _Reference, *, is_move: bool = False) -> st.Assign:
-    """Return the assignment that gives a local the current value of its object."""
-    value = _read(reference.place, reference.type)
-    return st.Assign(reference.local, value, is_move=is_move, span=reference.local.span)
-
-
-def _invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool = True) -> Env:
-    """Return the facts that survive `write`, and refresh each local that loses its place."""
-    env = _invalidate_lists(write, env, out)
-    name = (
-        write.place.name if isinstance(write.place, st.LocalPlace) and not write.in_place else None
-    )
-    lost = {
-        key: fact
-        for key, fact in env.items()
-        if isinstance(fact, _Reference)
-        and key != name
-        and (
-            access_paths.may_rebind(write, fact.place)
-            or name in variables.local_names([fact.place])
-        )
-    }
-    kept = {key: fact for key, fact in env.items() if key != name and key not in lost}
-    owner = next(
-        (x for x in lost.values() if may_move and selection.releases(write, x.place)), None
-    )
-    if owner is not None and owner.local.name not in variables.local_names([write]):
-        del lost[owner.local.name]
-        for key, fact in [*lost.items()]:
-            if (place := access_paths.rebase(fact.place, owner.place, owner.local)) is not None:
-                kept[key] = replace(lost.pop(key), place=place)
-        # The others read their objects while the owner's is still in its place.
-        out += [*map(_refresh, lost.values()), _refresh(owner, is_move=True)]
-    else:
-        out += map(_refresh, lost.values())
-    return kept
-
-
-def _move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
-    """Emit a move.  No reference may still lead through the old place, which seems unshared now."""
-    source = access_paths.source_place(write.value)
-    if source is not None:
-        env = _invalidate_lists(st.Assign(source, TRUE), env, out)
-    after = dict(_invalidate(write, env, out))
-    for name, fact in [*after.items()]:
-        if (
-            source
-            and isinstance(fact, _Reference)
-            and access_paths.may_rebind(st.Assign(source, TRUE), fact.place)
-        ):
-            place = access_paths.rebase(fact.place, source, write.place)
-            if place is None:
-                out.append(_refresh(fact))
-                del after[name]
-            else:
-                after[name] = replace(fact, place=place)
-    out.append(write)
-    return after
-
-
-def _move_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
-    """Return the facts with the references into `local` now leading through `home`."""
-    env = _invalidate_lists(st.Assign(local, TRUE), env, [])
-    return {
-        name: replace(fact, place=access_paths.rebase(fact.place, local, home) or fact.place)
-        if isinstance(fact, _Reference)
-        else fact
-        for name, fact in env.items()
-    }
-
-
-def _is_same_fact(left: _Known | None, right: _Known | None) -> bool:
-    if isinstance(left, _Reference) and isinstance(right, _Reference):
-        is_same_type = is_assignable(left.type, right.type) and is_assignable(right.type, left.type)
-        return is_same_type and access_paths.is_same_place(left.place, right.place)
-    return left is right
-
-
-def _join(ends: list[Env | None]) -> Env | None:
-    reached = [end for end in ends if end is not None]
-    joined: dict[str, _Known] = {}
-    for name in dict.fromkeys(name for facts in reached for name in facts):
-        first, *others = (facts.get(name) for facts in reached)
-        if first is not None and all(_is_same_fact(first, other) for other in others):
-            joined[name] = first
-        elif any(fact not in {None, *_CONSTANTS.values()} for fact in (first, *others)):
-            joined[name] = _Fact.AMBIGUOUS
-    return joined if reached else None
-
-
-def _substitute_assignment(write: st.Assign, env: Env) -> st.Assign:
-    place = _substitute_target(write.place, env, in_place=write.in_place)
-    return replace(write, place=place, value=_substitute(write.value, env))
-
-
-def _substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> st.Place:
-    match place:
-        case st.KeyPlace(base, key):
-            base = _substitute_target(base, env, in_place=True)
-            place = replace(place, base=base, key=_substitute(key, env))
-            if (
-                in_place
-                and isinstance(base, st.LocalPlace)
-                and isinstance(env.get(base.name), _Listed)
-            ):
-                item = cast("Expr", _read_lists(access_paths.read_place(place), env))
-                return access_paths.as_place(item) or place
-            return place
-        case st.LocalPlace(name) if in_place and isinstance(fact := env.get(name), _Reference):
-            return replace(fact.place, span=place.span)
-        case _:
-            return place
-
-
-def _substitute(node: _N, env: Env) -> _N:
-    """Return `node` with locals replaced by their places, and decided tests folded."""
-    if not env:
-        return node
-    shadowed = variables.bound_names(node)
-    lists = {
-        fact.local.name: fact
-        for fact in _lists(env)
-        if shadowed.isdisjoint(variables.local_names([fact.local, fact.items.at(TRUE)]))
-    }
-
-    def known_type(expr: Expr) -> Type:
-        is_none = isinstance(expr, ex.Local) and env.get(expr.name) is _Fact.IS_NONE
-        return NONE if is_none and expr.name not in shadowed else expr.type
-
-    def visit(original: Node) -> Node:
-        result = replace_children(original, visit)
-        if lists:
-            result = _read_lists(result, lists)
-        match result:
-            case ex.Local(name) if isinstance(fact := env.get(name), _Reference):
-                if shadowed & {name, *variables.local_names([fact.place])}:
-                    return result
-                return replace(_read(fact.place, fact.type), span=result.span)
-            case ex.Local(name) if env.get(name) in {_Fact.IS_TRUE, _Fact.IS_FALSE}:
-                is_true = env[name] is _Fact.IS_TRUE
-                return result if name in shadowed else ex.Literal(is_true, BOOL, span=result.span)
-            case ex.Narrow(operand, type_) if result is not original and is_assignable(
-                operand.type, type_
-            ):
-                return operand
-            case ex.Compare(ex.Relation.EQ | ex.Relation.NE as op, operand, ex.Literal(None)) if (
-                _is_local(original)
-            ):
-                type_ = known_type(operand)
-                if type_ == NONE or NONE not in union_members(type_):
-                    return ex.Literal(
-                        (type_ == NONE) == (op is ex.Relation.EQ), BOOL, span=result.span
-                    )
-            case ex.IsInstance(operand, options) if _is_local(original):
-                members = union_members(known_type(operand))
-                matching = [x for x in members if any(is_consistent(x, y) for y in options)]
-                if len(matching) in {0, len(members)}:
-                    return ex.Literal(bool(matching), BOOL, span=result.span)
-                return replace(result, options=tuple(matching))
-            case _:
-                pass
-        is_condition = result is not original and is_expr(result) and result.type == BOOL
-        return simplify_root(cast("Expr", result)) if is_condition else result
-
-    return cast("_N", visit(node))
-
-
-def _is_local(test: Node) -> bool:
-    """Return whether a test is about a local, whose evaluation can be dropped."""
-    operand = test.left if isinstance(test, ex.Compare) else cast("ex.IsInstance", test).operand
-    return isinstance(access_paths.as_place(operand), st.LocalPlace)
