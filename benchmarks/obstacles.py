@@ -48,8 +48,13 @@ def lower_file(path: Path) -> Lowered:
     uncompiled = [spec for spec in specs if spec.reasons]
     if not uncompiled:
         return Lowered(Tier.COMPILED, ())
-    tier = Tier.ACCELERATED if all(map(compile_accelerator, uncompiled)) else Tier.PYTHON
-    return Lowered(tier, tuple(dict.fromkeys(x for spec in uncompiled for x in spec.reasons)))
+    tier, reasons = Tier.ACCELERATED, [x for spec in uncompiled for x in spec.reasons]
+    try:
+        for spec in uncompiled:
+            compile_accelerator(spec)
+    except SpecError as error:
+        tier, reasons = Tier.PYTHON, [*error.diagnostics] or reasons
+    return Lowered(tier, tuple(dict.fromkeys(reasons)))
 
 
 def main() -> None:

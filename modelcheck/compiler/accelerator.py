@@ -14,7 +14,6 @@ without an accelerator.  Only `runner/accelerated_search.py` may run one: see th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import cache, partial
 from typing import cast
@@ -27,13 +26,13 @@ from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.lowering.core.inference import Extensions
 from modelcheck.compiler.pipeline import lower, with_all_claim_bodies
 from modelcheck.compiler.processes import with_processes
-from modelcheck.compiler.rewrites.both_orders import claim_in_both_orders, step_in_both_orders
+from modelcheck.compiler.rewrites import both_orders
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
 from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state, masked_types
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
 from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_plain_dict, keep_insertion_order
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Domain, FieldRead, GetOr
+from modelcheck.ir.expr import Domain, FieldRead, GetOr, OneOf
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.module import Field, Module, Typed
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, Function, Return, Stmt, read_variable
@@ -46,37 +45,83 @@ from modelcheck.ir.traversal import (
     walk_with_callees,
 )
 from modelcheck.ir.type_relations import erase_bounds, is_assignable, nested_types
+from modelcheck.loader.errors import checks
+from modelcheck.loader.errors.checks import NoAccelerator, UnknownOrder
 from modelcheck.passes.effects import block_effects
 from modelcheck.runtime.description import SpecDescription
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.span import NO_SPAN
 
 
-def compile_accelerator(spec: LoadedSpec) -> LoadedSpec | None:
-    """Return the accelerator of a spec on the Python tier, with the same claims, if it has one."""
+def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> LoadedSpec:
+    """Return the accelerator of a spec on the Python tier, with the same claims.
+
+    The tier may store the order of a `Counter`, and which immutable objects are shared.  Compiled
+    code cannot observe either, so it merges those states; with `keeps_counts`, it is refused then.
+    Raises: `SpecError` if there is none, with the obstacles that `spec.reasons` lacks.
+    """
     file, description = spec.order_dependent_file, spec.description
-    if file is None or description is None or spec.module.refinements:
-        return None
-    if description.has_reordered_constants or description.observations.inspecting_classes:
-        return None
+    if file is None or description is None:
+        raise SpecError
+    if obstacles := [*_declaration_obstacles(spec.module, description)]:
+        raise SpecError(*obstacles)
     file = replace(file, defers_order_checks=True)
-    try:
-        lowered = lower(file, spec.module.name, extensions=Extensions(spec.first_extensions))
-    except SpecError:
-        return None
+    lowered = lower(file, spec.module.name, extensions=Extensions(spec.first_extensions))
     lowered = with_processes(with_histories(lowered))
     names = spec.module.claim_kinds()  # Lemmas may have been left out.
     claims = tuple(claim for claim in lowered.module.claims if claim.name in names)
     module = _without_symmetry(Typed(replace(lowered.module, claims=claims)))
     if module.claim_kinds() != names:
-        return None
-    if description.observations.compares_identities and _may_store_identities(module):
-        return None
-    for rewrite in _StoredOrders(module, description, lowered.classes).rewrites():
-        with suppress(SpecError):
+        raise SpecError
+    uses_is = description.observations.compares_identities
+    orders = _StoredOrders(module, description, lowered.classes)
+    if keeps_counts and (orders.has_counter or (uses_is and _may_store_identities(module))):
+        raise SpecError
+    remaining: Sequence[Diagnostic] = ()
+    for rewrite in orders.rewrites():
+        try:
             checked = refine_order(_in_both_orders(rewrite()))
-            if not _depends_on_order(with_all_claim_bodies(checked)):
-                return replace(lowered, module=checked)
-    return None
+        except SpecError as error:
+            remaining = error.diagnostics
+            continue
+        if not (remaining := _order_dependences(with_all_claim_bodies(checked))):
+            return replace(lowered, module=checked, merges_states=uses_is or orders.has_counter)
+        remaining = [*_late_choices(checked)] or remaining
+    raise SpecError(*map(_as_obstacle, remaining))  # The last rewrite keeps the most orders.
+
+
+def _declaration_obstacles(module: Module, description: SpecDescription) -> Iterator[Diagnostic]:
+    for refinement in module.refinements:
+        hint = "to check the other claims natively, move this method to a subclass"
+        yield NoAccelerator("a refinement", hint, span=refinement.function.span)
+    if description.has_reordered_constants:
+        hint = "write `sorted(...)` where a constant iterates a set or a `Map`"
+        yield NoAccelerator("a constant that takes an order on import", hint, span=module.span)
+    if description.observations.inspecting_classes:
+        yield NoAccelerator("`vars` or `__dict__`", "name each attribute instead", span=module.span)
+
+
+def _late_choices(module: Module) -> Iterator[Diagnostic]:
+    """Yield the last choice of each action that keeps it from running in both orders."""
+    for step in (action.function for action in module.actions):
+        choices = {x.span for x in walk_with_callees(*step.body) if isinstance(x, OneOf)} - {
+            NO_SPAN
+        }
+        if not choices or not _is_dependent(step, module):
+            continue
+        if not _is_dependent(both_orders.directed(step, is_reversed=False), module):
+            hint = "choose at the start of the step, or write `sorted(...)` around the set"
+            yield NoAccelerator("this `oneof` beside a loop over a set", hint, span=max(choices))
+
+
+def _as_obstacle(dependence: Diagnostic) -> Diagnostic:
+    """Return the note for a dependence on an order that no rewrite has removed."""
+    if isinstance(dependence, NoAccelerator | checks.ChoiceInUnordered):
+        return replace(dependence, prevents_accelerator=True)
+    hint = "if any fixed order will do, iterate over `sorted(...)` of it"
+    if isinstance(dependence, checks.OrderDependentList):
+        return UnknownOrder(dependence.what, dependence.instead or hint, span=dependence.span)
+    return UnknownOrder("this loop's collection", hint, span=dependence.span)
 
 
 def _may_store_identities(module: Module) -> bool:
@@ -125,6 +170,13 @@ class _StoredOrders:
                 not isinstance(keys, Domain) or keys.of == cast("ty.MapType", field.type).key
             ):
                 self._fixed.add(field.name)
+        self._kept = [
+            (field, part)
+            for field in module.fields
+            for part, is_kept in masked_types(field.type, self._masks[field.name], self._own_mask)
+            if is_kept and not (part is field.type and field.name in self._fixed)
+        ]
+        self.has_counter = any(isinstance(part, ty.BagType) for _, part in self._kept)
 
     def _own_mask(self, record: str, attribute: str) -> int:
         return self._description.order_mask(self._classes.get(record, tuple), attribute)
@@ -132,14 +184,12 @@ class _StoredOrders:
     def rewrites(self) -> Iterator[Callable[[], Typed]]:
         """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower."""
         module, stored = self._module, list[tuple[Field, ty.MapType]]()
-        for field in module.fields:
-            for part, is_kept in masked_types(field.type, self._masks[field.name], self._own_mask):
-                if not is_kept or (part is field.type and field.name in self._fixed):
-                    continue
-                if isinstance(part, ty.BagType) or ty.is_dict_record(part):
-                    return
-                if isinstance(part, ty.MapType) and not part.frozen:
-                    stored.append((field, part))
+        for field, part in self._kept:
+            if ty.is_dict_record(part):
+                what = f"a dict that serves as a record, in `self.{field.name}`"
+                raise SpecError(UnknownOrder(what, "use a dataclass instead", span=field.span))
+            if isinstance(part, ty.MapType) and not part.frozen:
+                stored.append((field, part))
         if all(
             part is field.type and is_plain_dict(part) and not part.is_ordered
             for field, part in stored
@@ -176,10 +226,15 @@ class _StoredOrders:
             return table not in frames and _shape(table) in chosen
 
         lister = DictLister(is_chosen)
-        if not can_list_state(module, lister) or any(
-            _may_swap_insertions(x, lister) for x in nodes
-        ):
-            raise SpecError
+        for field in module.fields:
+            if not can_list_state(replace(module, fields=(field,)), lister):
+                hint = "keep it out of tuples, frozen records and unions with a list"
+                raise SpecError(UnknownOrder(f"a dict in `{field.name}`", hint, span=field.span))
+        for node in nodes:
+            if _may_swap_insertions(node, lister):
+                what = "a `defaultdict` that one statement reads at two keys"
+                hint = "read each key in a statement of its own"
+                raise SpecError(UnknownOrder(what, hint, span=node.span))
         step = partial(self._with_sorting, lister)
         actions = tuple(replace(x, function=step(x.function)) for x in module.actions)
         return lister.visit(Typed(replace(module, init=step(module.init), actions=actions)))
@@ -221,16 +276,18 @@ def _in_both_orders(module: Typed) -> Typed:
     refine = refine_function_order(module)
 
     def is_dependent(function: Function) -> bool:
-        return _depends_on_order(replace(module, init=refine(function), actions=(), claims=()))
+        return _is_dependent(refine(function), module)
 
     def step(function: Function) -> Function:
         if not is_dependent(function):
             return function
-        return step_in_both_orders(function, is_dependent, is_init=function is module.init)
+        return both_orders.step_in_both_orders(
+            function, is_dependent, is_init=function is module.init
+        )
 
     actions = tuple(replace(action, function=step(action.function)) for action in module.actions)
     claims = tuple(
-        replace(claim, function=claim_in_both_orders(claim.function))
+        replace(claim, function=both_orders.claim_in_both_orders(claim.function))
         if is_dependent(claim.function)
         else claim
         for claim in module.claims
@@ -238,8 +295,10 @@ def _in_both_orders(module: Typed) -> Typed:
     return Typed(replace(module, init=step(module.init), actions=actions, claims=claims))
 
 
-def _depends_on_order(module: Module) -> bool:
+def _is_dependent(function: Function, module: Module) -> bool:
+    return bool(_order_dependences(replace(module, init=function, actions=(), claims=())))
+
+
+def _order_dependences(module: Module) -> Sequence[Diagnostic]:
     call_graph = CallGraph()
-    return bool(
-        check_order_independence(module, call_graph) or find_symmetry_breaks(module, call_graph)
-    )
+    return check_order_independence(module, call_graph) or find_symmetry_breaks(module, call_graph)

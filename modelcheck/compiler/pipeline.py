@@ -11,6 +11,7 @@ from functools import cache, partial
 from modelcheck.compiler.checks.alias_analysis import ALIAS_DIAGNOSTICS
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS, check_orders, run_checks
+from modelcheck.compiler.checks.iteration_order import assigned_values
 from modelcheck.compiler.history_erasure import erase_histories
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.lowering.core.coercions import is_variadic_tuple
@@ -37,7 +38,7 @@ from modelcheck.compiler.lowering.expressions.records import check_inferred_fiel
 from modelcheck.compiler.lowering.resolution import constants
 from modelcheck.compiler.lowering.resolution.class_members import collect_members
 from modelcheck.compiler.lowering.statement_visitor import lower_block
-from modelcheck.compiler.processes import with_saved_locals
+from modelcheck.compiler.processes import as_held_object, with_saved_locals
 from modelcheck.compiler.references.inlining import writes_in_expressions
 from modelcheck.compiler.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
@@ -45,7 +46,7 @@ from modelcheck.compiler.user_exceptions import lower_user_try
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr, FieldRead, Items, Keys, Local, MapValues
 from modelcheck.ir.module import Claim, Module, Refinement, Typed
-from modelcheck.ir.stmt import Assign, For, Function, LocalPlace
+from modelcheck.ir.stmt import For, Function
 from modelcheck.ir.string_pool import resolve_strings, string_pool
 from modelcheck.ir.traversal import Node, is_expr, walk
 from modelcheck.ir.type_relations import nested_types
@@ -400,7 +401,7 @@ def _check(module: Typed, context: LoweringContext) -> tuple[Typed, tuple[Diagno
     elif has_association_lists or len(others) < len(violations):
         module, violations = _refine_order(module, others, context)
         if held and violations and not others:  # They prevent an accelerator.
-            violations = (*violations, *with_saved_locals(tuple(held), original))
+            violations = (*violations, *map(as_held_object, with_saved_locals(held, original)))
     if has_record_places(with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
     if context.has_monotonic_sorts and not violations:
@@ -503,7 +504,7 @@ def _find_search_sites(module: Module, files: Iterable[UserModule]) -> dict[Site
             case Keys(FieldRead(name)) | MapValues(FieldRead(name)) | Items(FieldRead(name)):
                 return name in fixed_fields()
             case Local(name, ListType()) if all(x.name != name for x in function.parameters):
-                return _is_built_from_sorts(name, call_graph.nodes(function))
+                return _is_built_from_sorts(name, function.body)
             case _:
                 return False
 
@@ -530,14 +531,8 @@ def _find_search_sites(module: Module, files: Iterable[UserModule]) -> dict[Site
 
 def _is_built_from_sorts(name: str, nodes: Sequence[Node]) -> bool:
     """Return whether a local list inherits its order from no dict or set."""
-
-    def values(code: Iterable[Node]) -> list[Expr]:
-        assignments = (node for node in code if isinstance(node, Assign))
-        return [
-            x.value for x in assignments if isinstance(x.place, LocalPlace) and x.place.name == name
-        ]
-
-    feeding = [x.iterable for x in nodes if isinstance(x, For) and values(walk(x))]
+    values = partial(assigned_values, name)
+    feeding = [x.iterable for x in walk(*nodes) if isinstance(x, For) and values(x.body)]
     sources = (source for value in (*values(nodes), *feeding) for source in order_sources(value))
     return bool(values(nodes)) and all(isinstance(x, Local) and x.name == name for x in sources)
 

@@ -69,6 +69,15 @@ def with_saved_locals(diagnostics: Sequence[Diagnostic], module: Typed) -> tuple
     return tuple(diagnostics)
 
 
+def as_held_object(sharing: Diagnostic) -> Diagnostic:
+    """Return the note for a saved reference that would compile if no iteration order mattered."""
+    what = "a field's object"
+    if isinstance(sharing, SharedFields) and sharing.is_saved:
+        what = f"`{sharing.name}`, an object of `{sharing.other}`,"
+    hint = "look the object up again after each `yield`; keep or pass only its key"
+    return checks.NoAccelerator(f"holding {what} across a `yield`", hint, span=sharing.span)
+
+
 def _object_kinds(type_: ty.Type) -> set[str]:
     """Return the names of the mutable classes and kinds of container within a type."""
     return {getattr(x, "name", type(x).__name__) for x in nested_types(type_) if ty.is_mutable(x)}

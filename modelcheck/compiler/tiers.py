@@ -54,8 +54,6 @@ if TYPE_CHECKING:
 
 _FAILED_LOOKUPS: Final = (typing.NotIndexable, typing.UnknownAttribute, UnknownMethod)
 _RELY_ON_DECLARED_TYPES: Final = (typing.NonOverlappingComparison, *_FAILED_LOOKUPS)
-_IDENTITY_HINT: Final = "for a native search, compare the keys of objects instead of using `is`"
-_CONSTANT_HINT: Final = "for a native search, use `sorted(...)` where a constant iterates a set"
 _MAX_LINES_LISTED: Final = 5
 _NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
 _F_STRING_TEXT: Final = re.compile(r"\bf(?=')|(?<=\})\w+")
@@ -124,7 +122,7 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
         [with_written_names(with_written_queries(x, file), file) for x in found]
         for found in (errors, limits)
     )
-    limits = [_with_process_help(x, file, name) for x in _without_generated_names(limits, file)]
+    limits = [_with_process_help(x, file, name) for x in without_generated_names(limits, file)]
     # Only the compiler checks shift invariance, so such a spec cannot fall back.
     if limits and (sort := _monotonic_sort(file)):
         span = file.get_spec(name).span
@@ -147,19 +145,12 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
         else:
             if not errors:
                 is_only_order = all(isinstance(limit, ORDER_DIAGNOSTICS) for limit in limits)
-                tier = declared.description
-                uses_is = tier is not None and tier.observations.compares_identities
-                if is_only_order and tier is not None and (uses_is or tier.has_reordered_constants):
-                    *earlier, last = declared.reasons
-                    if isinstance(last, OrderDependentList) and not last.instead:
-                        last = replace(last, instead=_IDENTITY_HINT if uses_is else _CONSTANT_HINT)
-                    declared = replace(declared, reasons=(*earlier, last))
                 declared = replace(declared, first_extensions=first_extensions)
                 return replace(declared, order_dependent_file=file if is_only_order else None)
     raise SpecError(*_with_imports(errors, file))
 
 
-def _without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> list[Diagnostic]:
+def without_generated_names(limits: Sequence[Diagnostic], file: LoadedFile) -> list[Diagnostic]:
     """Hide the variables that no source has; drop such a limit if its lines have another."""
     trees = (module.tree for module in file.local_modules() if not is_component_module(module.name))
     nodes = (node for tree in trees for node in ast.walk(tree) if type(node) is not ast.Constant)

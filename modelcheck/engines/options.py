@@ -111,6 +111,8 @@ class EngineOptions:
     """`None` selects tiered compilation; see `compile_spec`."""
     custom_cache: Cache | None = None
     """The cache of compiled code to use in place of the user's."""
+    keeps_counts: bool = False
+    """Whether to do without an accelerator that may count fewer states than the Python tier."""
 
     @property
     def is_sharded(self) -> bool:

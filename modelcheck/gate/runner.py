@@ -348,7 +348,9 @@ def _search_with_and_without_symmetry(
         check_presumptions(spec, limits.seconds)
     options = Options(limits, keep_going=True, picks_best_traces=False, finds_lassos_early=False)
     options = replace(options, on_violation=partial(_settle_early, job, run, settled))
-    engine_options = EngineOptions(workers=workers, liveness_memo={}, cross_check=job.cross_check)
+    engine_options = EngineOptions(
+        workers=workers, liveness_memo={}, cross_check=job.cross_check, keeps_counts=True
+    )
 
     def search(own: Options, *, uses_symmetry: bool = False) -> Result:
         # The searches without symmetry share the time limit, and the one with it has it anew.

@@ -91,7 +91,7 @@ def _has_counts_of_tier(
     may_explain = found < recorded or (0 < recorded < found and saves_references(loaded.module))
     if result.cutoff is None and may_explain:
         engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
-        engines = EngineOptions(engine=engine, workers=workers, cross_check=0)
+        engines = EngineOptions(engine=engine, workers=workers, cross_check=0, keeps_counts=True)
         options = Options(replace(limits, states=recorded + 1), keep_going=True)
         reason = OrderDependentList("a dict", span=loaded.module.span)
 

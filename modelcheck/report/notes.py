@@ -55,7 +55,7 @@ class PythonTierNote:
         cls, reasons: Sequence[Diagnostic], searched: Module | None = None
     ) -> PythonTierNote:
         """Return the note on `reasons`; `searched` is the spec, if its search is exhaustive."""
-        ranked = sorted(reasons, key=lambda reason: reason.code in _ORDER_CODES)
+        ranked = sorted(reasons, key=_allows_accelerator)
         first = {(reason.span.path, reason.span.line): reason for reason in reversed(ranked)}
         types = () if searched is None else (named.type for named in searched.named)
         sorts = (type_ for type_ in types if isinstance(type_, SortType))
@@ -66,13 +66,14 @@ class PythonTierNote:
     def blockers(self) -> list[str]:
         """Each message with its places, and each help, once.  Iteration orders come last."""
         places: dict[tuple[str, str, str, str], list[str]] = {}
-        for reason in sorted(self.reasons, key=lambda reason: reason.code in _ORDER_CODES):
+        for reason in sorted(self.reasons, key=_allows_accelerator):
             advice = reason.advice if isinstance(reason, NotCompilable) else reason.help
             key = escape_controls(reason.span.path), reason.message, reason.code, advice
             places.setdefault(key, []).append(str(reason.span.line))
+        required = {reason.message for reason in self.reasons if not _allows_accelerator(reason)}
         lines: list[str] = []
         for (path, message, code, advice), (first, *rest) in places.items():
-            if code in _ORDER_CODES and any(x.code not in _ORDER_CODES for x in self.reasons):
+            if required and message not in required:
                 lines.append("once those are gone, `mc check` usually needs no change to these:")
             also = f" (also line{'s' if len(rest) > 1 else ''} {', '.join(rest)})" if rest else ""
             lines.append(f"{path}:{first}: {message}{also} [{code}]")
@@ -96,6 +97,10 @@ class PythonTierNote:
         """The whole note, on one line."""
         skipped = f"; not run: {self.skipped}" if self.skipped else ""
         return f"{self.summary}: {'; '.join(self.blockers)}{skipped}"
+
+
+def _allows_accelerator(reason: Diagnostic) -> bool:
+    return reason.code in _ORDER_CODES and not getattr(reason, "prevents_accelerator", False)
 
 
 def python_tier_note(outcome: Outcome) -> PythonTierNote | None:

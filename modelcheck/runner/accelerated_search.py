@@ -104,9 +104,8 @@ def search_accelerated(
     if result.engine != "native":
         return result
     if options.on_searched is not None and searches:
-        searched, description = tier.as_searched(searches[0]), spec.loaded.description
-        if description is not None and description.observations.compares_identities:
-            # The tier also counts the states that differ only in unobservable sharing.
+        searched = tier.as_searched(searches[0])
+        if accelerator.merges_states:  # The cross-check would count other states.
             searched = Searched(searched.system, None)
         options.on_searched(searched)
     reason = spec.loaded.reasons[0]

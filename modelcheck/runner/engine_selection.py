@@ -32,7 +32,7 @@ from modelcheck.semantics.results.verdict import (
     Result,
     with_earlier_violations,
 )
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -243,7 +243,10 @@ def _select_engine_and_search(
         return replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
 
     # The verdicts of `needs_fairness` contain lassos, which only the tier builds.
-    if not options.needs_fairness and (accelerator := find_accelerator(spec, engine_options)):
+    accelerator, obstacles = (
+        (None, ()) if options.needs_fairness else find_accelerator(spec, engine_options)
+    )
+    if accelerator:
         from modelcheck.runner.accelerated_search import search_accelerated  # loads LLVM
 
         def on_tier(own: Options) -> Result:
@@ -254,12 +257,14 @@ def _select_engine_and_search(
             )
 
         return search_accelerated(spec, accelerator, remaining(), engine_options, observer, on_tier)
+    if obstacles and engine_options.engine is Engine.NATIVE:
+        spec = replace(spec, loaded=replace(spec.loaded, reasons=obstacles))
     require_engine(spec, engine_options)
-    announce_python_tier(spec, observer, is_exhaustive=True)
+    announce_python_tier(spec, observer, obstacles, is_exhaustive=True)
     if spec.loaded.reasons and engine_options.is_sharded:
         return _not_sharded(spec, options, observer)
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
-        return _search_in_python(spec, remaining, observer)
+        return replace(_search_in_python(spec, remaining, observer), obstacles=obstacles)
     unavailable = native_unavailable_reason()
     outcome = unavailable or _try_native_engine(spec, remaining, engine_options, observer)
     if isinstance(outcome, Result):
@@ -271,29 +276,35 @@ def _select_engine_and_search(
     return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
 
 
-def find_accelerator(spec: PreparedSpec, engine_options: EngineOptions) -> LoadedSpec | None:
-    """Return the accelerator of a spec on the Python tier, if this search can use one."""
+def find_accelerator(
+    spec: PreparedSpec, engine_options: EngineOptions
+) -> tuple[LoadedSpec | None, tuple[Diagnostic, ...]]:
+    """Return the accelerator of a spec, if this search can use one, and what prevents it."""
     if spec.loaded.order_dependent_file is None or spec.transformed is not None:
-        return None
-    if engine_options.engine is Engine.PYTHON or engine_options.is_sharded:
-        return None
-    if native_unavailable_reason():
-        return None
+        return None, ()
+    is_excluded = engine_options.engine is Engine.PYTHON or engine_options.is_sharded
+    if is_excluded or native_unavailable_reason():
+        return None, ()
     from modelcheck.compiler.accelerator import compile_accelerator  # seldom needed
+    from modelcheck.compiler.tiers import without_generated_names
 
     try:
         with current_latch().shield(is_on=False):
-            return compile_accelerator(spec.loaded)
+            return compile_accelerator(spec.loaded, keeps_counts=engine_options.keeps_counts), ()
     except STOP_EXCEPTIONS:
         raise
+    except SpecError as error:
+        return None, tuple(without_generated_names(error.diagnostics, spec.loaded.file))
     except Exception:  # noqa: BLE001  # As in `select_tier`: CPython can still run the spec.
-        return None
+        return None, ()
 
 
 def require_engine(spec: PreparedSpec, engine_options: EngineOptions) -> None:
     """Raise `SpecError` if the native engine is required for a spec outside the compiled subset."""
     if engine_options.engine is Engine.NATIVE:
-        from modelcheck.compiler.tiers import require_compiled  # slow to load
+        from modelcheck.compiler.tiers import (  # slow to load
+            require_compiled,
+        )
 
         require_compiled(spec.loaded, "`--engine native`")
 

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from modelcheck.limits import ProgressObserver
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.results.verdict import Sharding
+    from modelcheck.source.diagnostic import Diagnostic
 
 
 @frozen(kw_only=True)
@@ -27,10 +28,14 @@ class PythonTierStart(Progress):
 
 
 def announce_python_tier(
-    spec: PreparedSpec, observer: ProgressObserver | None, *, is_exhaustive: bool
+    spec: PreparedSpec,
+    observer: ProgressObserver | None,
+    obstacles: tuple[Diagnostic, ...] = (),
+    *,
+    is_exhaustive: bool,
 ) -> None:
     """Report to `observer` why `spec` is not compiled, if it is not."""
-    module, reasons = spec.loaded.module, spec.loaded.reasons
+    module, reasons = spec.loaded.module, (*obstacles, *spec.loaded.reasons)
     if reasons and observer is not None:
         note = PythonTierNote.from_reasons(reasons, module if is_exhaustive else None)
         observer(PythonTierStart(0, 0, 0, 0, 0.0, spec=module.name, tier_note=note))

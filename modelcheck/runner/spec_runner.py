@@ -263,6 +263,7 @@ class SpecRun:
         spec, end = self.spec, time.perf_counter()
         verdict, reason, exit_code = spec_status(result)
         compile_s = self._load_s + spec.seconds
+        reasons = (*result.obstacles, *spec.loaded.reasons)
         return Outcome(
             spec=spec.spec,
             spec_hash=spec.loaded.hash,
@@ -276,7 +277,7 @@ class SpecRun:
             engine=result.engine,
             parameters=spec.parameters,
             warnings=spec.loaded.warnings,
-            not_compiled=() if result.engine == "native" else spec.loaded.reasons,
+            not_compiled=() if result.engine == "native" else reasons,
         )
 
 

@@ -84,6 +84,8 @@ class NotCompilable(Diagnostic):
     """Whether the help leaves every step and claim as it is, unless that raises an exception."""
     generated_names: tuple[str, ...] = field(default=(), kw_only=True, repr=False)
     """The quoted names in the message that the compiler generated."""
+    prevents_accelerator: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """For a limit about iteration order: whether it is known to keep `mc check` in Python."""
 
     @property
     def message(self) -> str:

@@ -4,7 +4,7 @@ import pytest
 from obstacles import CORPUS, Tier, lower_file
 
 COMPILED = {"bookkeeper", "dask", "etcd", "h2", "lettuce", "patroni", "pulsar", "zookeeper"}
-ACCELERATED = {"celo", "elasticsearch", "paho", "rabbitmq", "riak"}
+ACCELERATED = {"celo", "elasticsearch", "paho", "rabbitmq", "riak", "valkey"}
 
 
 @pytest.mark.thorough

@@ -9,12 +9,14 @@ voters = [q for q in self.voted]    accepted if no use of the local observes the
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from typing import TypeAlias
 
 from modelcheck.compiler.checks.call_graph import CallGraph, top_level_expressions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
+from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, CallStmt, For, Function, KeyPlace, LocalPlace, Return
@@ -26,6 +28,9 @@ from modelcheck.passes.expr_properties import depends_on_choice, may_choose
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
+_Leak: TypeAlias = tuple[Expr, Span]
+"""An unordered iterable, and where its order is observed."""
+
 
 def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Diagnostic, ...]:
     """Report dependence on an undefined iteration order (MC185, MC186, MC190, MC191)."""
@@ -36,12 +41,14 @@ def check_order_independence(module: Module, call_graph: CallGraph) -> tuple[Dia
     }
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
-        diagnostics += _find_leaks_in_places(call_graph.nodes(function))
+        leaks = _find_leaks_in_places(call_graph.nodes(function))
+        diagnostics += (_order_dependence(function, *leak) for leak in leaks)
         consumed = {
             id(operand) for operand in _unordered_operands(function, call_graph.nodes(function))
         }
         for expr in top_level_expressions(function):
-            diagnostics += _find_order_leaks(expr, order_ignored=id(expr) in consumed)
+            leaks = _find_order_leaks(expr, order_ignored=id(expr) in consumed)
+            diagnostics += (_order_dependence(function, *leak) for leak in leaks)
             for node in walk(expr):
                 diagnostics += _check_node(node, symmetric)
     return tuple(dict.fromkeys(diagnostics))
@@ -67,7 +74,7 @@ def _unordered_operands(function: Function, nodes: Iterable[Node]) -> Iterator[E
                 pass
 
 
-def _find_leaks_in_places(nodes: Iterable[Node]) -> Iterator[Diagnostic]:
+def _find_leaks_in_places(nodes: Iterable[Node]) -> Iterator[_Leak]:
     for node in nodes:
         match node:
             case KeyPlace(LocalPlace(name, ty.ListType(ordered=False) as type_)):
@@ -92,7 +99,7 @@ def _check_node(node: Node, symmetric: set[str]) -> Iterator[Diagnostic]:
             pass
 
 
-def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[Diagnostic]:
+def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[_Leak]:
     """Report lists that are built from unordered iterables.
 
     `order_ignored` means that the consumer of `expr` cannot observe its order.
@@ -148,7 +155,7 @@ def _find_order_leaks(expr: Expr, *, order_ignored: bool) -> Iterator[Diagnostic
             yield from _find_leaks_in_operands(expr, None)
 
 
-def _find_leaks_in_operands(expr: Expr, skipped: Expr | None) -> Iterator[Diagnostic]:
+def _find_leaks_in_operands(expr: Expr, skipped: Expr | None) -> Iterator[_Leak]:
     """Check the operands of `expr`, except `skipped` and generators."""
     for child in children(expr):
         if child is not skipped and is_expr(child):
@@ -157,7 +164,7 @@ def _find_leaks_in_operands(expr: Expr, skipped: Expr | None) -> Iterator[Diagno
 
 def _find_leaks_in_generators(
     generators: tuple[ex.Generator, ...], *, order_ignored: bool
-) -> Iterator[Diagnostic]:
+) -> Iterator[_Leak]:
     for generator in generators:
         # If the order is observable, an unordered iterable was already reported with its list.
         yield from _find_order_leaks(
@@ -168,16 +175,16 @@ def _find_leaks_in_generators(
             yield from _find_order_leaks(condition, order_ignored=False)
 
 
-def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[Diagnostic]:
+def _report_unordered_iterable(expr: Expr, iterables: list[Expr]) -> Iterator[_Leak]:
     for iterable in iterables:
         if not has_defined_order(iterable):
-            yield _order_dependence(iterable, expr.span)
+            yield iterable, expr.span
             return
 
 
-def _order_dependence(iterable: Expr, span: Span) -> checks.OrderDependentList:
+def _order_dependence(function: Function, iterable: Expr, span: Span) -> checks.OrderDependentList:
     """Return MC186, with the collection from which `iterable` has its lack of an order."""
-    source = _order_source(iterable)
+    source = _order_source(iterable, function.body)
     name, hint = _name(source), ""
     match source.type:
         # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
@@ -193,20 +200,44 @@ def _order_dependence(iterable: Expr, span: Span) -> checks.OrderDependentList:
     return checks.OrderDependentList(_describe_iterable(source), hint, span=span)
 
 
-def _order_source(iterable: Expr) -> Expr:
-    parts: Iterable[Expr | None] = ()
-    match iterable:
-        case ex.Keys(part) | ex.MapValues(part) | ex.Items(part) | ex.Convert(part, ty.ListType()):
-            parts = [part]
-        case ex.ListComprehension(generators=generators):
-            parts = (generator.iterable for generator in generators)
-        case ex.Concat(left, right) | ex.Conditional(_, left, right):
-            parts = left, right
-        case ex.Call(callee) if _is_marked(callee.result):
-            parts = (node.value for node in walk(*callee.body) if isinstance(node, Return))
-        case _:
-            pass
-    return next((_order_source(x) for x in parts if x and not has_defined_order(x)), iterable)
+def _order_source(iterable: Expr, body: tuple[Node, ...] = ()) -> Expr:
+    """Trace the lack of an order back to a collection, also through the locals of `body`."""
+
+    def origins(item: tuple[Expr, tuple[Node, ...]]) -> list[tuple[Expr, tuple[Node, ...]]]:
+        expr, code = item
+        parts: Sequence[Expr | None] = ()
+        match expr:
+            case (
+                ex.Keys(part)
+                | ex.MapValues(part)
+                | ex.Items(part)
+                | ex.Convert(part, ty.ListType())
+            ):
+                parts = [part]
+            case ex.ListComprehension(generators=generators):
+                parts = [generator.iterable for generator in generators]
+            case ex.Concat(left, right) | ex.Conditional(_, left, right):
+                parts = [left, right]
+            case ex.Call(callee) if _is_marked(callee.result):
+                code = callee.body
+                parts = [node.value for node in walk(*code) if isinstance(node, Return)]
+            case ex.Local(name) if _is_marked(expr.type):
+                loops = (
+                    x for x in walk(*code) if isinstance(x, For) and assigned_values(name, x.body)
+                )
+                parts = [*assigned_values(name, code), *(loop.iterable for loop in loops)]
+            case _:
+                pass
+        return [(part, code) for part in reversed(parts) if part and not has_defined_order(part)]
+
+    reached = depth_first([(iterable, body)], origins, lambda item: id(item[0]))
+    return next((item[0] for item in reached if not origins(item)), iterable)
+
+
+def assigned_values(local: str, code: Iterable[Node]) -> list[Expr]:
+    """Return the values that `code` assigns to a local."""
+    writes = (node for node in walk(*code) if isinstance(node, Assign))
+    return [x.value for x in writes if isinstance(x.place, LocalPlace) and x.place.name == local]
 
 
 def _name(collection: Expr) -> str:

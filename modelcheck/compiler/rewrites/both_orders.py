@@ -48,7 +48,7 @@ def claim_in_both_orders(claim: Function) -> Function:
     """Return a claim that has the result of `claim`, or fails if that depends on the order."""
     span, result = claim.span, st.LocalPlace("the result", ty.BOOL)
     forward, backward = (
-        _call(_directed(claim, is_reversed=is_reversed)) for is_reversed in (False, True)
+        _call(directed(claim, is_reversed=is_reversed)) for is_reversed in (False, True)
     )
     body = (
         st.Assign(result, forward, span=span),
@@ -77,7 +77,7 @@ def step_in_both_orders(
     if parameters is None:
         return step
     rest = replace(step, parameters=parameters, body=repeated)
-    forward, backward = _directed(rest, is_reversed=False), _directed(rest, is_reversed=True)
+    forward, backward = directed(rest, is_reversed=False), directed(rest, is_reversed=True)
     written = block_effects(repeated).fields
     save, restore, _ = _snapshot({} if is_init else written, "before")
     keep, _, differences = _snapshot(written, "after")
@@ -151,7 +151,7 @@ def _without_guards(root: Function) -> Function:
     )
 
 
-def _directed(root: Function, *, is_reversed: bool) -> Function:
+def directed(root: Function, *, is_reversed: bool) -> Function:
     """Return `root` and its helpers with each set sorted whose order may be observed."""
 
     def ordered(items: Expr) -> Expr:

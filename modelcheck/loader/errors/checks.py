@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import field
+
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, Rewritable
 from modelcheck.source.span import Span
 
@@ -126,6 +128,20 @@ class OrderDependentList(Rewritable):
 
     what: str
     instead: str = ""
+
+
+class NoAccelerator(OrderDependentList):
+    """A construct keeps `mc check` from following the Python tier's orders in compiled code."""
+
+    message_template = "an iteration order may matter, and then {what} is not compiled"
+
+    prevents_accelerator: bool = field(default=True, kw_only=True)
+
+
+class UnknownOrder(NoAccelerator):
+    """Compiled code cannot follow the Python tier's order of this collection."""
+
+    message_template = "compiled code cannot keep the iteration order of {what}"
 
 
 def hidden_search(span: Span) -> OrderDependentList:

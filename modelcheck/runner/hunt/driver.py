@@ -145,7 +145,8 @@ class Hunt:
     ) -> PythonJobs | NativeJobs | AcceleratedJobs:
         program, names = self._program, self._names
         python = PythonJobs(program, names, self._temporal)
-        if accelerator := engine_selection.find_accelerator(spec, engine):
+        accelerator, self.obstacles = engine_selection.find_accelerator(spec, engine)
+        if accelerator:
             from modelcheck.runner.hunt.accelerated_jobs import accelerated_jobs  # loads LLVM
 
             return (
@@ -332,7 +333,7 @@ def run_hunt(
         result = empty_result(spec.program, options, stop_reason(error))
         return replace(result, method=verdicts.Method.HUNT, seed=seed)
     if isinstance(hunt.runner, PythonJobs):
-        announce_python_tier(spec, observer, is_exhaustive=False)
+        announce_python_tier(spec, observer, hunt.obstacles, is_exhaustive=False)
 
     def progress(seconds: float) -> StageProgress:
         stage = f"hunting: {hunt.total.steps:,} steps, depth {hunt.total.depth}"

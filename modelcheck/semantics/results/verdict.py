@@ -8,7 +8,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.diagnostic import Diagnostic, InternalError
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
@@ -436,6 +436,8 @@ class Result:
     symmetry: Symmetry = NO_SYMMETRY
     note: str | None = None
     """A remark for the user on how the result was obtained."""
+    obstacles: tuple[Diagnostic, ...] = field(default=(), compare=False)
+    """Why a spec on the Python tier has no accelerator, besides its own `reasons`."""
     lengths: tuple[tuple[int, int], ...] = ()
     """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
     walks: tuple[Trace, ...] = ()

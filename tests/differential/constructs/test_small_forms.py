@@ -252,9 +252,12 @@ def test_an_unknown_order_or_source_of_exceptions_is_left_to_cpython(module, bod
 def test_an_order_note_says_when_a_constant_prevents_an_accelerator(function):
     text = spec_text("self.last = k * COSTS[list(COSTS)[k]]", f"IDS = {function}({{1, 2}})")
     spec = select_tier(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
-    is_blocked = function == "list"
-    assert (compile_accelerator(spec) is None) == is_blocked
-    assert ("a constant iterates a set" in spec.reasons[-1].help) == is_blocked
+    if function == "sorted":
+        assert compile_accelerator(spec)
+        return
+    with pytest.raises(SpecError) as raised:
+        compile_accelerator(spec)
+    assert "a constant iterates a set" in raised.value.diagnostics[0].help
 
 
 def test_a_new_type_is_no_class_to_test_for():

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -370,6 +371,130 @@ def test_a_spec_is_searched_natively_only_where_that_gives_the_result_of_the_tie
     text: str, expected: str
 ) -> None:
     assert engine_that_agrees(text) == expected
+
+
+_OBSTACLES = {
+    "`oneof`": (
+        _spec(*_SINGLETON, f"{_LAST};;n = oneof([0, 1]);;self.x *= n"),
+        ("in self.s:", "in sorted(self.s):"),
+    ),
+    "keep the iteration order of `self.c`": (
+        _spec(
+            f"{_DICT[0]};;c: Counter[int] = Counter()",
+            f"{_DICT[1]};;self.c[n] = 1",
+            f"{_NEWEST};;require(list(self.c)[:1] == [1])",
+            before="from collections import Counter",
+        ),
+        ("list(self.c)", "sorted(self.c)"),
+    ),
+    "keep the iteration order of `self.s`": (
+        _spec("s: set[tuple[int, ...]] = {(2,)}", "pass", "self.x = len(list(self.s)[0])"),
+        ("list(self.s)", "sorted(self.s)"),
+    ),
+    "reads at two keys": (
+        _spec(
+            "d: defaultdict[int, int] = defaultdict(int)",
+            "self.x = self.d[n] + self.d[0]",
+            _NEWEST,
+            before="from collections import defaultdict",
+        ),
+        (" + self.d[0]", "; self.x += self.d[0]"),
+    ),
+}
+
+
+@pytest.mark.parametrize("cause", _OBSTACLES)
+def test_a_report_starts_with_what_prevents_an_accelerator_and_its_rewrite_works(
+    cause: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    text, rewrite = _OBSTACLES[cause]
+    path = tmp_path / "spec.py"
+    path.write_text(text, encoding="utf-8")
+    run(["check", str(path), "--json"])
+    assert cause in json.loads(capsys.readouterr().out)["not_compiled"][0]["message"]
+    rewritten = _prepare(text.replace(*rewrite)).loaded
+    assert not rewritten.reasons or compile_accelerator(rewritten)
+
+
+@pytest.mark.parametrize(
+    "build", ["keys = [k for k in self.d]", "keys = [0];;for k in self.d:;;    keys.append(k)"]
+)
+def test_a_note_names_the_dict_from_which_a_list_has_its_order(build: str) -> None:
+    reasons = _prepare(_spec(*_DICT, f"{build};;self.x = keys[-1]")).loaded.reasons
+    assert "`self.d`" in reasons[-1].message
+
+
+def _with_identity_test(test: str) -> str:
+    """Return a spec in which `a` and `b` are always equal, and sometimes one object."""
+    return _spec(
+        f"{_DICT[0]};;cells: list[Cell] = [Cell(), Cell()];;a: A = A(0);;b: A = A(0)",
+        f"{_DICT[1]};;self.a = A(0);;self.b = self.a if n else A(0)",
+        f"{_NEWEST};;if {test}:;;    self.x = 3",
+        _CLAIM("invariant", "self.x != 3 or len(self.d) < 3"),
+        before="@dataclass;;class Cell:;;    n: int = 0",
+    )
+
+
+@pytest.mark.thorough
+def test_an_identity_test_of_objects_merges_only_the_sharing_of_frozen_records() -> None:
+    text = _with_identity_test("self.cells[self.x % 2] is self.cells[1]")
+    native = _search(text, EngineOptions(workers=1), keep_going=True)
+    tier = _search(text, EngineOptions(keeps_counts=True), keep_going=True)
+    by_keys = _search(
+        _with_identity_test("self.x % 2 == 1"), EngineOptions(engine=Engine.PYTHON), keep_going=True
+    )
+    assert (native.engine, tier.engine) == ("native", "python")
+    assert native.violated
+    assert native.properties == tier.properties
+    assert native.statistics == by_keys.statistics != tier.statistics
+
+
+def test_an_identity_test_of_frozen_records_is_not_accelerated() -> None:
+    with pytest.raises(SpecError):
+        compile_accelerator(_prepare(_with_identity_test("self.a is self.b")).loaded)
+
+
+def _with_counter(use: str) -> str:
+    return _spec(
+        f"{_DICT[0]};;c: Counter[int] = Counter()",
+        "self.c[n] = 1",
+        f"{use};;{_NEWEST}",
+        _CLAIM("invariant", "self.x != 3"),
+        before="from collections import Counter",
+    )
+
+
+@pytest.mark.thorough
+def test_the_order_of_a_counter_that_nothing_observes_adds_no_states() -> None:
+    text = _with_counter("total = 0;;for k in self.c:;;    total += k;;self.d[0] = self.x = total")
+    native = _search(text, EngineOptions(workers=1), keep_going=True)
+    tier = _search(text, EngineOptions(keeps_counts=True), keep_going=True)
+    in_order = text.replace("in self.c:", "in sorted(self.c):")
+    merged = _search(in_order, EngineOptions(engine=Engine.PYTHON), keep_going=True)
+    assert (native.engine, tier.engine) == ("native", "python")
+    assert native.cross_check.disagreement is None
+    assert native.properties == tier.properties
+    assert native.statistics == merged.statistics != tier.statistics
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "self.d = dict(self.c)",
+        "self.d.update(self.c)",
+        "self.d = {k: 0 for k in self.c}",
+        "for k in self.c:;;    self.d[k] = 0",
+        "for k, _ in self.c.most_common(1):;;    self.x = k",
+        "self.x = max(self.c, key=lambda k: self.c[k], default=0)",
+        "self.x = next(iter(self.c), 0)",
+        "self.x = list(self.c.elements())[0]",
+    ],
+)
+def test_an_observed_order_of_a_counter_is_not_accelerated(use: str) -> None:
+    spec = _prepare(_with_counter(use)).loaded
+    assert spec.reasons
+    with pytest.raises(SpecError):
+        compile_accelerator(spec)
 
 
 def test_other_commands_see_no_ir_of_an_accelerated_spec() -> None:

@@ -18,6 +18,7 @@ from modelcheck.runner.hunt.driver import run_hunt
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.diagnostic import SpecError
 
 _TEMPLATE = """\
 from collections import Counter, OrderedDict, defaultdict
@@ -214,9 +215,11 @@ def test_the_rewrite_for_an_identity_beside_tuples_is_accelerated() -> None:
         "boxes: list[Box] = [Box(), Box()];;pair: tuple[int, int] = (0, 0)",
     ).replace("in self.box.d:", "in list(self.box.d)[:1]:")
     spec = _prepare(text).loaded
-    assert compile_accelerator(spec) is None
-    assert any("`is`" in reason.help for reason in spec.reasons)
-    assert compile_accelerator(_prepare(text.replace("a is b", "self.x % 2 == 0")).loaded)
+    with pytest.raises(SpecError):
+        compile_accelerator(spec, keeps_counts=True)
+    assert compile_accelerator(
+        _prepare(text.replace("a is b", "self.x % 2 == 0")).loaded, keeps_counts=True
+    )
 
 
 def test_a_held_object_is_named_if_it_prevents_the_acceleration() -> None:
@@ -229,7 +232,7 @@ def test_a_held_object_is_named_if_it_prevents_the_acceleration() -> None:
     file, (spec,) = load_target(target, ())
     file = replace(file, presumed_integers=FIRST_INTEGERS)
     reasons = prepare_spec(target, (), file, spec).loaded.reasons
-    assert any("`box`" in reason.message for reason in reasons)
+    assert any("holding `box`" in reason.message for reason in reasons)
 
 
 def test_the_rewrite_for_the_order_of_a_counter_compiles() -> None:
