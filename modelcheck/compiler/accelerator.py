@@ -32,7 +32,7 @@ from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
 from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_plain_dict, keep_insertion_order
 from modelcheck.ir import types as ty
-from modelcheck.ir.expr import Domain, FieldRead, GetOr, OneOf
+from modelcheck.ir.expr import Domain, FieldRead, GetOr, OneOf, Possible
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.module import Field, Module, Typed
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, Function, Return, Stmt, read_variable
@@ -75,8 +75,10 @@ def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> Load
         raise SpecError
     uses_is = description.observations.compares_identities
     orders = _StoredOrders(module, description, lowered.classes)
-    if keeps_counts and (orders.has_counter or (uses_is and _may_store_identities(module))):
-        raise SpecError
+    if orders.has_counter or (uses_is and _may_store_identities(module)):
+        obstacles = [*_stutter_observers(module, has_counter=orders.has_counter)]
+        if obstacles or keeps_counts:
+            raise SpecError(*obstacles)
     remaining: Sequence[Diagnostic] = ()
     for rewrite in orders.rewrites():
         try:
@@ -99,6 +101,22 @@ def _declaration_obstacles(module: Module, description: SpecDescription) -> Iter
         yield NoAccelerator("a constant that takes an order on import", hint, span=module.span)
     if description.observations.inspecting_classes:
         yield NoAccelerator("`vars` or `__dict__`", "name each attribute instead", span=module.span)
+
+
+def _stutter_observers(module: Module, *, has_counter: bool) -> Iterator[Diagnostic]:
+    """Yield what tells a stutter from a step.  A step between merged states becomes a stutter."""
+    cause, hint = "`is`", "compare the keys of objects instead of using `is`"
+    if has_counter:
+        cause, hint = "an iterated `Counter`", "iterate over `sorted(...)` of the `Counter`"
+    lines = (line for claim in module.claims for line in claim.function.body)
+    observers = {
+        "a temporal claim": [body.span for claim in module.temporal for body in claim.bodies],
+        "a timeout": [action.function.span for action in module.actions if action.timeout],
+        "`possible`": [x.span for x in walk_with_callees(*lines) if isinstance(x, Possible)],
+    }
+    for what, spans in observers.items():
+        if spans:
+            yield NoAccelerator(f"{what} beside {cause}", hint, span=spans[0])
 
 
 def _late_choices(module: Module) -> Iterator[Diagnostic]:

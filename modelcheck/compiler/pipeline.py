@@ -252,7 +252,7 @@ def _lower_once(name: str, context: LoweringContext, *, is_refined: bool) -> Loa
         causes = [x for x in without_inferred_mistakes(context) if not _names_frame(x)]
         # A frame has no type if an omitted handler saves its exception there.
         omitted = [caught_in_process(x) for x in dict.fromkeys(context.omitted_handlers.values())]
-        causes = causes or omitted or context.diagnostics
+        causes = [*(causes or omitted or context.diagnostics), *context.untyped_results]
         error = _PartlyLoweredError(*_at_users_lines(causes, context), *uncalled)
         error.later = lambda: _remaining_limits(module, context) + _hidden_limits(name, context)
         raise error

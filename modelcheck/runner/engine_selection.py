@@ -302,9 +302,7 @@ def find_accelerator(
 def require_engine(spec: PreparedSpec, engine_options: EngineOptions) -> None:
     """Raise `SpecError` if the native engine is required for a spec outside the compiled subset."""
     if engine_options.engine is Engine.NATIVE:
-        from modelcheck.compiler.tiers import (  # slow to load
-            require_compiled,
-        )
+        from modelcheck.compiler.tiers import require_compiled  # slow to load
 
         require_compiled(spec.loaded, "`--engine native`")
 

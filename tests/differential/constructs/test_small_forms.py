@@ -308,6 +308,21 @@ def test_a_helper_that_only_returns_an_empty_list_needs_no_annotation(use):
     assert_agrees(spec_text(f"xs = nothing(); {use}", "def nothing(): return []"))
 
 
+@pytest.mark.parametrize(
+    ("body", "message"),
+    [
+        ("xs = nothing()\nfor x in xs: self.last = x.n", "cannot infer the element type"),
+        ("xs = nothing()\nif xs: self.last = xs[0] + 1", "cannot infer the element type"),
+        ("self.last = len({(k, {})})", "mutable type `dict` cannot"),
+    ],
+)
+def test_a_note_on_an_empty_collection_shows_no_unknown_type(body, message):
+    with pytest.raises(SpecError) as raised:
+        lowered(spec_text(body, "def nothing(): return []"))
+    (note,) = raised.value.diagnostics
+    assert message in note.message
+
+
 HIDING = {
     "test": ("", "if id(k):\n    self.last = VALUE"),
     "loop": ("", "for x in dir(k):\n    self.last = x\n    self.last = VALUE"),

@@ -497,6 +497,41 @@ def test_an_observed_order_of_a_counter_is_not_accelerated(use: str) -> None:
         compile_accelerator(spec)
 
 
+_MERGED_CHANGES = {
+    "counter": (
+        "c: Counter[int] = Counter({0: 1, 1: 1})",
+        "k = oneof([0, 1]);;del self.c[k];;self.c[k] = 1;;t = 0;;for j in self.c:;;    t += j",
+    ),
+    "sharing": (
+        "cells: list[Cell] = [Cell(), Cell()];;a: A = A(0);;b: A = A(0)",
+        "k = oneof([0, 1]);;self.b = self.a if self.cells[k] is self.cells[0] else A(0)",
+    ),
+}
+_STUTTER_OBSERVERS = {
+    "temporal": _TEMPORAL("always(lambda: not happened(self.use))"),
+    "possible": _CLAIM("invariant", "not possible(self.use)"),
+    "timeout": "@action(timeout=True);;def late(self):;;    self.x = 7",
+}
+
+
+@pytest.mark.parametrize("observer", _STUTTER_OBSERVERS)
+@pytest.mark.parametrize("change", _MERGED_CHANGES)
+def test_states_are_not_merged_if_it_matters_whether_a_step_stutters(
+    change: str, observer: str
+) -> None:
+    fields, use = _MERGED_CHANGES[change]
+    text = _spec(
+        f"{_DICT[0]};;{fields}",
+        f"{_DICT[1]};;{_NEWEST}",
+        use,
+        _STUTTER_OBSERVERS[observer],
+        before="from collections import Counter;;@dataclass;;class Cell:;;    n: int = 0",
+    )
+    with pytest.raises(SpecError) as raised:
+        compile_accelerator(_prepare(text).loaded)
+    assert observer in raised.value.diagnostics[0].message
+
+
 def test_other_commands_see_no_ir_of_an_accelerated_spec() -> None:
     loaded = _prepare(_spec(*_SINGLETON, _LAST)).loaded
     assert not loaded.module.has_bodies

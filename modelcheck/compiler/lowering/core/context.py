@@ -204,6 +204,8 @@ class LoweringContext:
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
     list_in_tuple: Diagnostic | None = None
+    untyped_results: list[Diagnostic] = field(default_factory=list[Diagnostic])
+    """The calls that only return `[]`, which are reported only if lowering fails."""
     may_need_bound_checks: bool = False
     """Whether an annotation may say more than its type: see `compiler.bound_checks`."""
     guarded_parameters: set[tuple[str, str]] = field(default_factory=set[tuple[str, str]])

@@ -129,10 +129,9 @@ def check_hashable(type_: Type, role: str, expr: Expr) -> None:
     mutable = next((member for member in union_members(type_) if ty.is_mutable(member)), None)
     if mutable is not None:
         hint = _HASHABLE_HINTS.get(collection_name(mutable), _FROZEN_RECORD_HINT)
+        found = format_type(type_).replace("dict[?, ?]", "dict")
         raise LoweringError(
-            NestedMutableType(
-                format_type(type_), role, hint, span=expr.span, keeps_meaning=role in HASHED_ROLES
-            )
+            NestedMutableType(found, role, hint, span=expr.span, keeps_meaning=role in HASHED_ROLES)
         )
 
 

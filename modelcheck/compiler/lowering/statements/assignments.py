@@ -122,9 +122,8 @@ def _assign(target: ast.expr, value: Expr, scope: Scope, node: ast.stmt) -> list
     elif isinstance(target, ast.Name) and target.id in scope.locals:
         declared = scope.locals[target.id]
         is_misfit = not type_relations.is_assignable(value.type, declared)
-        if is_misfit and is_annotated(
-            target.id, scope
-        ):  # as is a parameter of an inlined generator
+        # A parameter of an inlined generator is an annotated local too.
+        if is_misfit and is_annotated(target.id, scope):
             value = dispatch.presume_present(value, scope)
     place = _resolve_target(target, value, scope)
     lvalues.narrow_after_assignment(place, value, scope)
@@ -181,7 +180,9 @@ def _resolve_target(target: ast.expr, value: Expr, scope: Scope) -> Place:
         scope.facts.types.setdefault(name, declared)
         # A helper that only returns `[]` has no element type to find.
         is_empty = isinstance(value, ex.Call) and declared == ty.ListType(ty.NEVER)
-        if not (is_empty and scope.context.inference.needs_extensions(Extensions.OBJECTS)):
+        if is_empty and scope.context.inference.needs_extensions(Extensions.OBJECTS):
+            scope.context.untyped_results.append(_unknown_type_error(declared, name, value))
+        else:
             scope.report(_unknown_type_error(declared, name, value))
     scope.declare(name, declared)
     return LocalPlace(name, declared, span=span)
