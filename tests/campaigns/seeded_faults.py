@@ -256,7 +256,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "last-action-skipped",
         "Python tier",
-        "engines/python/tier/steps.py",
+        "engines/python/tier/runs.py",
         "if not actions[action.index].timeout]",
         "if not actions[action.index].timeout][:-1]",
         f"check {README_ONLY}/mesi_cache.py",

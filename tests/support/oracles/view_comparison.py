@@ -18,7 +18,7 @@ def _comparable(transitions: list[Transition]) -> list[object]:
 def compare_views(program: Program, limit: int) -> int:
     """Compare the transitions of the first `limit` states, in order; return how many there were."""
     assert isinstance(program.runtime, PythonTierRuntime)
-    runner = program.runtime.runner
+    runner = program.runtime.steps
     states = [*dict.fromkeys(target_states(runner.transitions(None)))]
     seen = set(states)
     for number, state in enumerate(states):

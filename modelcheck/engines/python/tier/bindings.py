@@ -1,6 +1,6 @@
 """Enumerate the bindings of an action or a claim, and memoise runs by what they read.
 
-`steps.py` and `claims.py` make a `Callee` for each method.  It lists the bindings one parameter at
+`runs.py` and `claims.py` make a `Callee` for each method.  It lists the bindings one parameter at
 a time, since a domain may depend on the state and on earlier arguments.  Bindings of immutable
 arguments form a trie, so the same arguments give the same `Binding` in every state, and that object
 can own the cache of its runs.  A mutable argument belongs to one instance, so each run looks it up

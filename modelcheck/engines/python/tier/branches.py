@@ -4,7 +4,7 @@ The cross-check can afford to compare only some states, and wants some for every
 module selects them: a *witness* of a branch is a state in which a run takes it for the 1st, 4th,
 16th, ... time (`WITNESS_RANKS`).
 
-The probes of `compiler/python_tier/branch_probes.py` add their names to a set, and `steps.py` calls
+The probes of `compiler/python_tier/branch_probes.py` add their names to a set, and `runs.py` calls
 `end_run` after each run of an action.  A memoised step runs no probe, but it reads the same values
 as an earlier run, and so takes the same branches.  The first state that takes a branch is thus
 always seen.

@@ -6,7 +6,7 @@ object, which the spec gets, and a *label*, which the transition keeps.  A plain
 its own label.  A mutable object belongs to one run, so its label is an `Option`, with its node.
 
 `StepChooser` enumerates the choices of a step by stateless depth-first search.  A Python call
-cannot be forked, so `steps.py` runs it again for each sequence of choices.  A run follows the
+cannot be forked, so `runs.py` runs it again for each sequence of choices.  A run follows the
 *script* of the choices so far, and beyond its end takes the first option and extends it.  `advance`
 then drops the exhausted choices at the end, and moves the last remaining one to its next option.
 For `oneof([1, 2]); oneof([3, 4])` the runs choose 1 3, 1 4, 2 3 and 2 4.  Each sequence is run

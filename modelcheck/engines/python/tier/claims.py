@@ -12,7 +12,7 @@ Every evaluation goes through `ClaimGuard.run`, which rejects the spec unless th
   whenever a tie may have been broken;
 - gives the same verdict with sets in reverse order, if it may depend on one or there is a mirror.
 
-`steps.py` explains ties and mirrors.  To find the line for a rejection, the claim runs once more
+See `steps.py` for ties and `comparison.py` for mirrors.  To locate a rejection, the claim reruns
 under a tracer.  For example, `return self.queue.pop() > 0` leaves `queue` with another node than
 the state has.  The guard resets the view, and traces the claim up to the line that changes it.
 
@@ -39,7 +39,8 @@ from modelcheck.engines.python.tier.bindings import Callee, ReadCache
 from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, REJECTING_EXCEPTIONS
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import StateWasRead
-from modelcheck.engines.python.tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS, StepRunner
+from modelcheck.engines.python.tier.runs import MethodRunner
+from modelcheck.engines.python.tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.module import Claim
@@ -70,7 +71,7 @@ class _FormulaCaches(NamedTuple):
 class ClaimGuard:
     """Runs the code of one claim on an instance, and rejects the spec if it misbehaves."""
 
-    def __init__(self, runner: StepRunner, method: MethodDescription) -> None:
+    def __init__(self, runner: MethodRunner, method: MethodDescription) -> None:
         self._runner, self._method = runner, method
         self._instances, self._control = runner.instances, runner.control
         self._count = 0
@@ -281,7 +282,7 @@ def _verdict(result: PyObject) -> object:
 class PythonTierClaim(BoundClaim):
     """A claim whose bindings may depend on the state.  A disabled binding does not count."""
 
-    def __init__(self, claim: Claim, method: MethodDescription, runner: StepRunner) -> None:
+    def __init__(self, claim: Claim, method: MethodDescription, runner: MethodRunner) -> None:
         self.claim, self.name = claim, claim.name
         self._runner = runner
         self._callee = Callee(method, 0, runner.options)
@@ -353,7 +354,7 @@ def _truth(result: PyObject) -> bool:
 
 
 def guarded_predicate(
-    runner: StepRunner, method: MethodDescription, *, if_disabled: bool = False
+    runner: MethodRunner, method: MethodDescription, *, if_disabled: bool = False
 ) -> Callable[..., bool]:
     """Return a `@fair` or `@recoverable` method as a function of the instance and some labels."""
     callee, guard = Callee(method, 0, runner.options), ClaimGuard(runner, method)
@@ -371,7 +372,7 @@ def guarded_predicate(
     return predicate
 
 
-def guarded_mapping(runner: StepRunner, method: MethodDescription) -> Callable[..., None]:
+def guarded_mapping(runner: MethodRunner, method: MethodDescription) -> Callable[..., None]:
     """Return a refinement mapping as a function of the spec's instance and a blank abstract one."""
     guard = ClaimGuard(runner, method)
 
@@ -397,7 +398,7 @@ def guarded_mapping(runner: StepRunner, method: MethodDescription) -> Callable[.
     return mapping
 
 
-def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[..., PyObject]:
+def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable[..., PyObject]:
     """Return a `@temporal` method as a function whose formula has guarded conditions.
 
     The conditions are closures over `view`, so the formula is built again for each one.  Its
@@ -458,7 +459,7 @@ def guarded_formula(runner: StepRunner, method: MethodDescription) -> Callable[.
 
 
 def _reject_formula(
-    runner: StepRunner, method: MethodDescription, error: BaseException
+    runner: MethodRunner, method: MethodDescription, error: BaseException
 ) -> NoReturn:
     """Reject the spec because building a formula without a state has raised `error`."""
     span = runner.locator.raised_at(error) or method.span

@@ -1,12 +1,12 @@
 """Diagnostics for what the Python tier finds while it runs a spec, or freezes its state.
 
-`steps.py` and `claims.py` raise most of them, in a `SpecError`, which rejects the spec.  That is
+`runs.py` and `claims.py` raise most of them, in a `SpecError`, which rejects the spec.  That is
 not an evaluation error, such as a `KeyError` in an action, which is reported with a trace.
 
 A value that cannot be stored is reported in stages, as each layer knows only part of the message.
 For `self.x = iter([])`, the heap raises `UnsupportedObject` with the iterator.  `instances.py` then
 freezes the fields one by one with `freeze_or_refuse`, which names the place and a fix in an
-`Unfreezable`.  `steps.py` adds the step and the line, and reports an `UnsupportedValue`.
+`Unfreezable`.  `runs.py` adds the step and the line, and reports an `UnsupportedValue`.
 """
 
 from __future__ import annotations

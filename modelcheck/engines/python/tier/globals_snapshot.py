@@ -1,7 +1,7 @@
 """A shallow snapshot of every mutable object that the spec's modules can reach.
 
 A state has only fields.  If a step changed a global, later steps would depend on the order of the
-search.  So `steps.py` and `claims.py` call `end_run` after each run, and reject the spec if it
+search.  So `runs.py` and `claims.py` call `end_run` after each run, and reject the spec if it
 names something that has changed.
 
 The snapshot is taken once, by two breadth-first searches.  The first starts from the globals of the

@@ -321,7 +321,7 @@ class Heap:
         """Return the positions of an object's children in the order in which its node has them.
 
         The members of a set are sorted.  So are the keys of a mapping whose order is dropped, and
-        its values move with them; the flags that `steps.py` reads record this.  Attributes stay.
+        its values move with them; the flags that `runs.py` reads record this.  Attributes stay.
         """
         count = len(nodes) - len(shape.names)
         is_ordered = shape.is_always_ordered or (mask & 1 and shape.base is not Map)

@@ -1,9 +1,9 @@
 """Convert between states and instances of a spec class on the Python tier.
 
-`steps.py` and `claims.py` run spec code on `instance_over(state)`, and after a step
+`runs.py` and `claims.py` run spec code on `instance_over(state)`, and after a step
 `state_after_action` gives the next state.  A state has a heap node for each field of the spec and
 of its components, then for each hidden attribute; a `Slot` describes one position.  If objects are
-shared or the state has a mirror (see `steps.py`), a *suffix* follows: one id for the sharing
+shared or the state has a mirror (`comparison.py`), a *suffix* follows: one id for the sharing
 pattern and the mirror.  So `len(state) > size` tests for either.
 
 An instance belongs to one of two subclasses of the spec's class.  A *lazy* one starts empty, and a

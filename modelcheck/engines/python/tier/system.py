@@ -39,6 +39,7 @@ from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.parameter_values import TooManyValues
 from modelcheck.engines.python.tier import claims
 from modelcheck.engines.python.tier.bindings import Binding, Callee
+from modelcheck.engines.python.tier.runs import MethodRunner
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.transition_system import ActionPredicates
 from modelcheck.engines.python.value_conversion import format_object, to_value
@@ -66,7 +67,8 @@ class PythonTierRuntime:
 
     def __init__(self, description: SpecDescription, module: Module) -> None:
         self.system_class: type[transition_system.TransitionSystem] = PythonTierSystem
-        self.runner = runner = StepRunner(description, module.actions)
+        self.steps = StepRunner(description, module.actions)
+        self.runner = runner = self.steps.runner
         self._methods, self._module = description.methods, module
         guards = (
             (module.temporal, claims.guarded_formula),
@@ -193,7 +195,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
         runtime = program.runtime
         if not isinstance(runtime, PythonTierRuntime):
             raise TypeError(runtime)
-        self.program, self._runner = program, runtime.runner
+        self.program, self._runner, self._steps = program, runtime.runner, runtime.steps
         self.instances = runtime.runner.instances
         self.predicates = ActionPredicates(program, self.instances)
         self.context = _ClaimContext(self.predicates)
@@ -201,22 +203,22 @@ class PythonTierSystem(transition_system.TransitionSystem):
     def initial_transitions(self) -> Iterator[Transition]:
         if (start := self.program.start) is not None:
             return iter([Transition(INIT_ACTION, (), (), self.instances.intern_values(start))])
-        return iter(self._runner.transitions(None) or [transition_system.NO_INITIAL_TRANSITION])
+        return iter(self._steps.transitions(None) or [transition_system.NO_INITIAL_TRANSITION])
 
     def successors(self, state: InternedState) -> Iterator[Transition]:
-        return iter(self._runner.transitions(state))
+        return iter(self._steps.transitions(state))
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
-        return (step for step in self._runner.transitions(state) if step.action == index)
+        return (step for step in self._steps.transitions(state) if step.action == index)
 
     def branch_witnesses(self) -> Mapping[InternedState, AbstractSet[Branch]]:
         return self._runner.branches.witnesses
 
     def branch_runs(self, state: InternedState) -> list[BranchRun]:
-        return self._runner.branch_runs(state)
+        return self._steps.branch_runs(state)
 
     def is_same_state(self, first: InternedState, second: InternedState) -> bool:
-        """Return whether two states are equal apart from their mirrors (see `steps.py`)."""
+        """Return whether two states are equal apart from their mirrors (see `comparison.py`)."""
         split = self._runner.instances.split_mirror
         return split(first)[0] == split(second)[0]
 
@@ -241,7 +243,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
                 if all(map(matches, patterns, binding.objects))
             ]
 
-        return self._runner.selected_transitions(state, index, select)
+        return self._steps.selected_transitions(state, index, select)
 
     def find_transition(
         self,
@@ -254,7 +256,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
             return next(self.initial_transitions())
         matches = (
             transition
-            for transition in self._runner.transitions(state, is_replay=True)
+            for transition in self._steps.transitions(state, is_replay=True)
             if transition.action == index
             and _are_same(transition.arguments, argument_values)
             and _are_same(transition.choices[: len(choices)], choices)
@@ -265,7 +267,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
 class HintedValues(ParameterValues):
     """A parameter of the method of the object at `path`, described by its hint."""
 
-    def __init__(self, name: str, path: str, domain: ParameterDomain, runner: StepRunner) -> None:
+    def __init__(self, name: str, path: str, domain: ParameterDomain, runner: MethodRunner) -> None:
         self._name, self._path, self._domain, self._runner = name, path, domain, runner
         self._hint = hint = domain.hint
         self._bounds = BoundsChecker(format_object, (), set())

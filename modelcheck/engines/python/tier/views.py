@@ -1,7 +1,7 @@
 """Record which entries of a field a run reads and changes.
 
 A cache that is keyed by whole fields seldom hits, since one dict holds the entries of every
-process.  So on a miss `steps.py` runs the action between `ViewRecorder.start` and `stop`.  The
+process.  So on a miss `runs.py` runs the action between `ViewRecorder.start` and `stop`.  The
 instrumented code then gets a *view* for `self.f` where that is consumed at once, as in `self.f[k]`.
 A view adds a probe (`entries.py`) to `instances.reads` for what the run learns, and logs what it
 changes.  The real container performs each operation, so a run behaves as it does without views.

@@ -9,7 +9,7 @@ import pytest
 from support.python_tier import PRELUDE, check, depths, rejection, spec_with
 
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.python.tier import claims, steps
+from modelcheck.engines.python.tier import claims, runs
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
@@ -207,7 +207,7 @@ def test_changing_the_size_of_a_set_in_a_loop_over_it_raises_as_in_cpython() -> 
     ],
 )
 def test_a_step_that_does_not_end_is_stopped(step: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (steps, claims):
+    for module in (runs, claims):
         monkeypatch.setattr(module, "MAX_ITERATIONS", 1000)
     assert rejection(spec_with("self.x = 0", step)).code == "MC406"
 

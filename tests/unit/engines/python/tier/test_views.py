@@ -348,7 +348,7 @@ def test_the_views_of_a_disabled_run_do_not_reach_a_run_without_views() -> None:
         spec_with("self.f = oneof([{0: 0}, {0: 0, 1: 1}])", "require(self.f.get(0))", clear)
     )
     assert isinstance(program.runtime, PythonTierRuntime)
-    program.runtime.runner._actions[1].uses_views = False  # noqa: SLF001  # as after many misses
+    program.runtime.runner.actions[1].uses_views = False  # as after many misses
     assert compare_views(program, 9) == 3
 
 

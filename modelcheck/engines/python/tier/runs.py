@@ -1,0 +1,412 @@
+"""Run `@init` and the actions of a spec without a cache, and reject a run that misbehaves.
+
+A *run* thaws a state, calls a method with one binding and one sequence of choices, and freezes the
+result.  `expand` goes through the actions and bindings, `run_choices` through the choices of one
+binding, and `_run` makes one run.
+
+Set order.  Sets are iterated in canonical order.  A binding that may have depended on it runs again
+in reverse order, and must have the same targets: `self.x = list({1, 2})[0]` gives 1 and then 2, and
+is rejected.  Only these two orders are tried, so a dependence on which they agree is missed.  If
+the targets differ only in the order of dicts, they get *mirrors*, which `comparison.py` explains.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from operator import attrgetter
+from typing import Final, NoReturn, TypeAlias
+
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition
+from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
+from modelcheck.engines.python.tier import choices, comparison, errors
+from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier.branches import BranchLog
+from modelcheck.engines.python.tier.heap import ABSENT
+from modelcheck.engines.python.tier.instances import PythonTierInstances
+from modelcheck.engines.python.tier.views import ViewRecorder
+from modelcheck.ir.module import Action
+from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import current_run
+from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.structure import PyObject, UnsupportedObject
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.process_errors import InvalidLocal
+from modelcheck.source.span import Span
+
+new_tuple: Final[PyObject] = tuple.__new__
+_target: Final = attrgetter("target")
+_MAX_ATTEMPTS: Final = 50
+"""How often a nondeterministic state is expanded again to find a step that varies."""
+
+Selector: TypeAlias = Callable[[Callee, PyObject], list[Binding]]
+"""Returns bindings of a method in an instance."""
+
+
+class MethodRunner:
+    """Runs spec code.  All methods raise `SpecError` if the spec must be rejected."""
+
+    def __init__(
+        self,
+        description: SpecDescription,
+        actions: Sequence[Action],
+        without_shadow: Callable[[InternedState], InternedState],
+    ) -> None:
+        self._without_shadow = without_shadow
+        self.instances = PythonTierInstances(description)
+        self.options = choices.Options(self.instances.heap)
+        self.locator = choices.Locator(description.sources, description.init.span.path)
+        self.output = choices.OutputLimiter()
+        self.control = description.control
+        self.control.has_default_dicts = description.observations.has_default_dicts
+        self.branches = BranchLog(self.control.hits)
+        self.needs_mirrors = False
+        """Whether reverse set order gives a successor of this state other orders of dicts."""
+        self.chooser = choices.StepChooser(self.options)
+        self._init = Callee(description.init, INIT_ACTION, self.options)
+        self.actions = [
+            Callee(method, n, self.options) for n, method in enumerate(description.actions)
+        ]
+        self._ordinary = {index for index, action in enumerate(actions) if action.is_ordinary}
+        self.timeouts = [action for action in self.actions if actions[action.index].timeout]
+        self.untimed = [action for action in self.actions if not actions[action.index].timeout]
+        self._blank = (ABSENT,) * self.instances.size
+        self._recorder = ViewRecorder(self.instances, self.control)
+        self.has_views = False
+        """Whether the current run is recorded through views."""
+        self.effects: list[Effect] | None = None
+        """The effects of the current binding's runs, except errors and those that share."""
+        self.tie_breakers: dict[Callee, None] = {}
+        """The methods whose runs may have broken a tie since this was last cleared."""
+        self.selection: tuple[Callee, Selector] | None = None
+        """The only action to run, and its bindings."""
+
+    def run_isolated(
+        self, state: InternedState | None, expand: Callable[[], list[Transition]]
+    ) -> list[Transition]:
+        """Call `expand` in the context of a step, and then restore the caller's context."""
+        self.branches.state = state
+        self.effects, self.has_views = None, False  # A rejected step may have left them set.
+        # A claim may be running, which asks through `possible` or `happened`.
+        control, output = self.control, self.output
+        saved = control.is_reversed, control.saw_set_order, control.fuel, output.is_muted
+        heap = self.instances.heap
+        saw_ties, reverses_dicts = control.saw_ties, heap.reverses_dicts
+        heap.reverses_dicts = control.is_reversed = False
+        token = current_run.set(self.chooser)
+        try:
+            with self.output:
+                return expand()
+        finally:
+            current_run.reset(token)
+            control.is_reversed, control.saw_set_order, control.fuel, output.is_muted = saved
+            control.saw_ties, heap.reverses_dicts = saw_ties, reverses_dicts
+
+    def callee(self, index: int) -> Callee:
+        return self._init if index == INIT_ACTION else self.actions[index]
+
+    def callees(
+        self, state: InternedState | None, transitions: list[Transition]
+    ) -> Iterator[Callee]:
+        """Yield the methods to run in a state, leaving out disabled timeouts.
+
+        Requires: the caller appends each method's steps to `transitions` before it takes the next.
+        They are in source order at the end.
+        """
+        if state is None:
+            yield self._init
+            return
+        if self.selection is not None:
+            yield self.selection[0]
+            return
+        yield from self.untimed
+        if self.timeouts:
+            # A timeout is enabled only if no ordinary action changes the state.
+            unchanged = self.instances.split(state)[0]
+            if all(
+                step.target == unchanged for step in transitions if step.action in self._ordinary
+            ):
+                yield from self.timeouts
+                transitions.sort(key=lambda transition: transition.action)
+
+    def bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
+        """Return the bindings of a method in a state, running its guards if it needs them."""
+        if self.selection is None and callee.fixed is not None:
+            return callee.fixed
+        select = Callee.bindings if self.selection is None else self.selection[1]
+        self.control.fuel = MAX_ITERATIONS
+        name, span = callee.method.name, callee.method.span
+        try:
+            instance = self.instances.instance_over(state)
+            if self.has_views:
+                self._recorder.start(instance)
+            try:
+                bindings = select(callee, instance)
+            finally:
+                self._recorder.stop()
+        except choices.REJECTING_EXCEPTIONS as error:
+            raise self.locator.rejection(error, name, span) from None
+        except errors.Unfreezable as error:
+            raise SpecError(errors.UnsupportedValue(name, *error.args, span=span)) from None
+        self._note_ties(callee)
+        if what := self.instances.globals.end_run():
+            self.reject_global_mutation(
+                what, name, span, lambda: select(callee, self.instances.instance_over(state))
+            )
+        return bindings
+
+    def _note_ties(self, callee: Callee) -> None:
+        if self.control.saw_ties or self.instances.heap.has_tied_values:
+            self.tie_breakers[callee] = None
+            self.control.saw_ties = False
+
+    def domain_error(self, callee: Callee, error: BaseException) -> SpecError:
+        """Return the rejection for a constant domain that cannot be listed."""
+        method = callee.method
+        problem = f"a parameter's domain raises {self.locator.describe(error, method.span.path)}"
+        hint = "take the values from a constant collection"
+        return SpecError(errors.UnsupportedValue(method.name, problem, hint, span=method.span))
+
+    def expand(self, state: InternedState | None) -> list[Transition]:
+        """Return the transitions of a state, by running every binding."""
+        transitions: list[Transition] = []
+        control = self.control
+        for callee in self.callees(state, transitions):
+            for binding in self.bindings(callee, state or self._blank):
+                control.saw_set_order, start = False, len(transitions)
+                self.run_choices(callee, binding, state, transitions)
+                if control.saw_set_order and not control.is_reversed:
+                    self.check_reverse_order(callee, binding, state, transitions[start:])
+        return transitions
+
+    def run_choices(
+        self, callee: Callee, binding: Binding, state: InternedState | None, out: list[Transition]
+    ) -> None:
+        """Append the transitions of one binding, for every sequence of choices."""
+        chooser, labels = self.chooser, binding.labels
+        if binding.error is not None:
+            message = self.locator.describe(binding.error, callee.method.span.path)
+            out.append(Transition(callee.index, labels, (), StepError(message, None)))
+            return
+        chooser.script.clear()
+        while True:
+            self.control.hits.clear()
+            outcome = self._run(callee, binding, state)
+            if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
+                self.branches.end_run(callee.index, outcome)
+            self._note_ties(callee)
+            if what := self.instances.globals.end_run():  # The next run may undo the change.
+                self.reject_global_mutation(
+                    what,
+                    callee.describe(labels),
+                    callee.method.span,
+                    lambda: self._call(callee, binding, self._fresh_instance(state)),
+                )
+            if not chooser.script:
+                if outcome is not None:
+                    out.append(new_tuple(Transition, (callee.index, labels, (), outcome)))
+                return
+            # A deterministic run makes at least the choices of its script.
+            chooser.has_diverged |= chooser.position < len(chooser.script)
+            if outcome is not None:
+                step = callee.index, labels, chooser.choices, outcome
+                out.append(new_tuple(Transition, step))
+            if not chooser.advance():
+                return
+
+    def _call(self, callee: Callee, binding: Binding, instance: PyObject) -> None:
+        self.chooser.position, self.control.fuel = 0, MAX_ITERATIONS
+        arguments = binding.objects
+        if not binding.is_reusable:
+            arguments = callee.arguments(instance, binding.labels)
+        callee.function(instance if callee.owner is None else callee.owner(instance), *arguments)
+
+    def _run(
+        self, callee: Callee, binding: Binding, state: InternedState | None
+    ) -> InternedState | StepError | None:
+        """Run a method once, with the current script; return `None` if it is disabled.
+
+        Otherwise return the target, or the evaluation error.  If effects are being recorded, add
+        this run's.  It is one function because it runs on every miss.
+        """
+        instances, is_mutated = self.instances, None
+        if state is None:
+            instance = self._fresh_instance(None)
+        elif len(state) == instances.size:
+            instance = instances.instance_over(state)
+        else:
+            instance, is_mutated = self._instance_with_aliases(state)
+        try:
+            try:
+                if self.has_views:
+                    self._recorder.start(instance)
+                self._call(callee, binding, instance)
+            finally:  # even a run that raises or is disabled must leave shared objects alone
+                self._recorder.stop()
+                if self.has_views:
+                    callee.recorded_runs += 1
+                    callee.accesses += self._recorder.accesses
+                if is_mutated is not None and (places := is_mutated()):
+                    self._reject_shared_mutation(callee, binding, state or (), places)
+            if self.control.fuel < 0:  # a bare `except` has caught it
+                raise IterationLimit  # noqa: TRY301  # handled below, like the original
+            after = instances.state_after_action(state or self._blank, instance)
+        except Disabled:
+            return None
+        except choices.STOPPING_EXCEPTIONS:
+            raise
+        except OutOfBounds as error:
+            return StepError(str(error), instances.unchecked_values(instance))
+        except choices.REJECTING_EXCEPTIONS as error:
+            step = callee.describe(binding.labels)
+            raise self.locator.rejection(error, step, callee.method.span) from None
+        except errors.Unfreezable as error:
+            self._reject_value(callee, binding, state, error)
+        except BaseException as error:  # noqa: BLE001  # all are evaluation errors
+            return StepError(self.locator.describe(error, callee.method.span.path), None)
+        if len(after) > instances.size:  # It has shared objects.
+            return self._without_shadow(after)
+        if self.effects is not None:
+            chosen = self.chooser.choices if self.chooser.script else ()
+            self.effects.append((chosen, *self._recorder.changes(state or ())))
+        return after
+
+    def _instance_with_aliases(
+        self, state: InternedState
+    ) -> tuple[PyObject, Callable[[], tuple[str, str] | None]]:
+        """Return an instance, and a function that names the places of a mutated shared object."""
+        instances, heap = self.instances, self.instances.heap
+        instance, aliases = instances.instance_with_aliases(state)
+        aliases = [
+            (alias, obj)
+            for alias, obj in aliases
+            if isinstance(alias.target, int) or not instances.is_reference(alias)
+        ]
+        before = [heap.freeze(obj, -1) for _, obj in aliases]
+
+        def mutated_places() -> tuple[str, str] | None:
+            heap.root = instance
+            for (alias, obj), node in zip(aliases, before, strict=True):
+                try:
+                    is_same = heap.freeze(obj, -1) == node
+                except (UnsupportedObject, RecursionError):
+                    is_same = False
+                # A constant that is changed through a saved local is reported as a global.
+                if not (is_same or (instances.is_reference(alias) and instances.globals.changed())):
+                    first = instances.describe_place(state, alias.target)
+                    return first, instances.describe_place(state, alias.place)
+            return None
+
+        return instance, mutated_places
+
+    # Rejections.  Each runs the step again under a tracer, to find the line.
+
+    def _reject_shared_mutation(
+        self, callee: Callee, binding: Binding, state: InternedState, places: tuple[str, str]
+    ) -> NoReturn:
+        self.instances.globals.restore()
+        self.instances.restart_for_references()
+        instance, is_mutated = self._instance_with_aliases(state)
+        span = self.locator.first_line(lambda: self._call(callee, binding, instance), is_mutated)
+        step = callee.describe(binding.labels)
+        raise SpecError(errors.SharedMutation(step, *places, span=span or callee.method.span))
+
+    def _fresh_instance(self, state: InternedState | None) -> PyObject:
+        if state is not None:
+            return self.instances.instance_over(state)
+        try:
+            return self.instances.blank_instance()
+        except errors.Unfreezable as error:
+            method = self._init.method
+            raise SpecError(
+                errors.UnsupportedValue(method.name, *error.args, span=method.span)
+            ) from None
+
+    def _reject_value(
+        self,
+        callee: Callee,
+        binding: Binding,
+        state: InternedState | None,
+        error: errors.Unfreezable,
+    ) -> NoReturn:
+        instance = self._fresh_instance(state)
+        span = self.locator.raised_at(error) or self.locator.first_line(
+            lambda: self._call(callee, binding, instance),
+            lambda: getattr(self.instances.refusal(instance), "args", None) == error.args,
+        )
+        if isinstance(error, errors.UnsavableLocal):
+            raise SpecError(InvalidLocal(*error.args, span=span or callee.method.span))
+        step = callee.describe(binding.labels)
+        raise SpecError(errors.UnsupportedValue(step, *error.args, span=span or callee.method.span))
+
+    def reject_global_mutation(
+        self, what: str, step: str, default: Span, run: Callable[[], object]
+    ) -> NoReturn:
+        """Reject the spec because `run` has changed the global `what`."""
+        snapshot = self.instances.globals
+        span = self.locator.first_line(run, snapshot.changed) if snapshot.restore() else None
+        snapshot.restore()
+        raise SpecError(errors.GlobalMutation(step, f"`{what}`", span=span or default))
+
+    def reject_dict_order(
+        self, callee: Callee, labels: tuple[PyObject, ...], state: InternedState
+    ) -> NoReturn:
+        def run() -> None:
+            for binding in self.bindings(callee, state):
+                self.run_choices(callee, binding, state, [])
+
+        span = self.locator.first_line(run, lambda: self.control.saw_ties)
+        raise SpecError(
+            errors.DroppedDictOrder(callee.describe(labels), span=span or callee.method.span)
+        )
+
+    def reject_nondeterminism(
+        self, state: InternedState | None, transitions: list[Transition]
+    ) -> NoReturn:
+        differing: list[Transition] = []
+        for _ in range(_MAX_ATTEMPTS):
+            differing = comparison.differing(transitions, self.expand(state), comparison.comparable)
+            if differing:
+                break
+        # If no step has varied again, name the first, or else `@init`.
+        index, labels = INIT_ACTION, ()
+        if candidates := differing or transitions:
+            index, labels = candidates[0].action, candidates[0].arguments
+        callee = self.callee(index)
+        raise SpecError(errors.Nondeterminism(callee.describe(labels), span=callee.method.span))
+
+    def check_reverse_order(
+        self,
+        callee: Callee,
+        binding: Binding,
+        state: InternedState | None,
+        transitions: list[Transition],
+    ) -> None:
+        """Run a binding with sets in reverse order, and compare with its `transitions`.
+
+        A difference only in the order of dicts asks for mirrors.  Any other rejects the spec.
+        """
+        control, was_muted = self.control, self.output.is_muted
+        others: list[Transition] = []
+        control.is_reversed = self.output.is_muted = True
+        self.run_choices(callee, binding, state, others)
+        control.is_reversed, self.output.is_muted = False, was_muted
+        has_same_targets = [*map(_target, transitions)] == [*map(_target, others)]
+        if has_same_targets or comparison.fingerprint(transitions) == comparison.fingerprint(
+            others
+        ):
+            return
+        if comparison.order_dependent(self.instances, transitions, others) is None:
+            self.needs_mirrors = True
+            return
+        # Blame the order only if the canonical order gives the same result twice.
+        again: list[Transition] = []
+        self.run_choices(callee, binding, state, again)
+        if comparison.fingerprint(again) != comparison.fingerprint(transitions):
+            self.reject_nondeterminism(state, transitions)
+        control.saw_set_order = False
+        span = self.locator.first_line(
+            lambda: self.run_choices(callee, binding, state, []), lambda: control.saw_set_order
+        )
+        step = callee.describe(binding.labels)
+        raise SpecError(errors.SetOrderDependence(step, span=span or callee.method.span))

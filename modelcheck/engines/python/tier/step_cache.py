@@ -1,0 +1,145 @@
+"""Compute the transitions of a state from memoised runs.
+
+Runs are memoised by the fields and entries that they read (`bindings.py`, `views.py`).  On a hit,
+the recorded writes and edits are applied to the state's nodes, and no spec code runs.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+from modelcheck.engines.model import Transition
+from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
+from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier.entries import memoised
+from modelcheck.engines.python.tier.runs import MethodRunner, new_tuple
+
+
+class StepCache:
+    """Looks up the runs of each action, and records those that are missing."""
+
+    def __init__(self, runner: MethodRunner) -> None:
+        self._runner = runner
+        self.has_all = False
+        """Whether the cache has all the transitions of the current state."""
+        for callee in self._runner.actions:
+            self._find_drawn_field(callee)
+
+    def _find_drawn_field(self, callee: Callee) -> None:
+        """Note if the only parameter ranges over a field, as with `require(m in self.network)`.
+
+        `_record_bindings` can then read the bindings off the node of a set, and run no guard.
+        """
+        method, immutable = callee.method, self._runner.instances.heap.immutable
+        name = method.domains[0].field if len(method.domains) == 1 else None
+        if name and (slot := self._runner.instances.viewable_slot(method.path, name)):
+            callee.drawn_from = slot.index, memoised(partial(callee.member_binding, immutable))
+            callee.note_reads([slot.index])
+
+    def expand(self, state: InternedState) -> list[Transition]:
+        """Return the transitions of a state.  This is the inner loop."""
+        runner = self._runner
+        transitions: list[Transition] = []
+        self.has_all = True
+        for callee in runner.callees(state, transitions) if runner.timeouts else runner.untimed:
+            enabled = callee.enabled.get(callee.project(state))
+            if enabled is None:
+                bindings = callee.fixed or callee.cached_bindings.get(state)
+                if bindings is None:
+                    bindings = self._record_bindings(callee, state)
+                enabled = callee.look_up(bindings, state)
+            else:
+                callee.lookups += len(enabled)
+            for binding, effects in enabled:
+                if effects is None:  # a miss
+                    self._record_effects(callee, binding, state, transitions)
+                    continue
+                start = len(transitions)
+                try:
+                    for chosen, writes, edits in effects:
+                        after = [*state]
+                        for field, value in writes:
+                            after[field] = value
+                        for field, edited in edits:
+                            after[field] = edited(state[field])
+                        step = callee.index, binding.labels, chosen, tuple(after)
+                        # A named tuple's constructor is Python code, and too slow for this loop.
+                        transitions.append(new_tuple(Transition, step))
+                except OutOfBounds:  # Running the step describes the error.
+                    del transitions[start:]
+                else:
+                    continue
+                # This is outside the handler, so that the spec's code sees no pending exception.
+                self._record_effects(callee, binding, state, transitions)
+        return transitions
+
+    def _record_bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
+        """Return the bindings of a state that misses `cached_bindings`, and try to store them."""
+        runner = self._runner
+        instances, reads = runner.instances, runner.instances.reads
+        if callee.drawn_from is not None:
+            # A set may have too many values to cache, but its children are in the right order.
+            field, by_node = callee.drawn_from
+            if instances.entries.keys(state[field]) is not None:
+                shape, members = instances.heap.parts[state[field]]
+                if shape.is_set:
+                    # `False` stands for an excluded member, and `True` for a converted one.
+                    found = [*map(by_node, members)]
+                    if True not in found:
+                        return [*filter(None, found)]
+        reads.clear()
+        runner.has_views = callee.uses_views
+        bindings = runner.bindings(callee, state)
+        runner.has_views = False
+        if self._may_break_ties(callee):
+            self._widen_reads()
+        callee.note_reads(reads)
+        if not callee.cached_bindings.put(state, reads, bindings):
+            self.has_all = False
+        return bindings
+
+    def _record_effects(
+        self, callee: Callee, binding: Binding, state: InternedState, out: list[Transition]
+    ) -> None:
+        """Append the transitions of a binding that misses the cache, and store them there."""
+        runner = self._runner
+        control, reads, start = runner.control, runner.instances.reads, len(out)
+        reads.clear()
+        callee.count_miss()
+        control.saw_set_order, runner.has_views = False, callee.uses_views
+        effects: list[Effect] = []
+        runner.effects = effects
+        runner.run_choices(callee, binding, state, out)
+        if control.saw_set_order:
+            # Without views there are no edits to compare, and no probes to widen.
+            backward = runner.effects = list[Effect]() if runner.has_views else None
+            runner.check_reverse_order(callee, binding, state, out[start:])
+            if backward is not None and _changes(backward) != _changes(effects):
+                self._widen_reads()
+        runner.effects, runner.has_views = None, False
+        if self._may_break_ties(callee):
+            self._widen_reads()
+        callee.note_reads(reads)
+        # A run that raised or left sharing has no effect to record, so it is not cached.
+        is_complete = len(effects) == len(out) - start and not runner.needs_mirrors
+        if not (is_complete and binding.effects.put(state, reads, effects)):
+            self.has_all = False
+
+    def _may_break_ties(self, callee: Callee) -> bool:
+        return (
+            self._runner.instances.heap.has_unordered_dicts and callee in self._runner.tie_breakers
+        )
+
+    def _widen_reads(self) -> None:
+        """Replace each probe by a read of its whole field.
+
+        Other orders of sets and dicts are tried only on a miss, and compared by their targets.
+        Different edits can have one target here, and two in a state with other unread entries.
+        """
+        reads = self._runner.instances.reads
+        reads[:] = [read if isinstance(read, int) else read[0] for read in reads]
+
+
+def _changes(effects: list[Effect]) -> set[frozenset[object]]:
+    """Return the writes and edits of each run, without its choices and in no order."""
+    return {frozenset((*writes, *edits)) for _, writes, edits in effects}
