@@ -64,7 +64,9 @@ def with_saved_locals(diagnostics: Sequence[Diagnostic], module: Typed) -> tuple
         if isinstance(note, SharedFields) and owner != process:
             names = {"name": local, "other": owner, "is_saved": True}
         elif isinstance(note, checks.SharedEntries):
+            local = next((name for name in written if f"`{name}`" in note.where), local)
             note = checks.SavedTwice(local, line=note.line, span=note.span)
+            names = {}
         diagnostics = [*(x for x in diagnostics if x not in found), replace(note, **names)]
     return tuple(diagnostics)
 

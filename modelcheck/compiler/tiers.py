@@ -16,7 +16,7 @@ from modelcheck.compiler.pipeline import LoadedSpec, StaticCheckError, lower
 from modelcheck.compiler.processes import with_written_names, with_written_queries
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.processes import processes_of
-from modelcheck.loader.errors import typing
+from modelcheck.loader.errors import checks, expressions, typing
 from modelcheck.loader.errors.checks import (
     MonotonicNotCompiled,
     OrderDependentList,
@@ -39,6 +39,7 @@ from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.loader.syntax import language_imports
 from modelcheck.loader.syntax.parsed_module import cached_ast
 from modelcheck.loader.syntax.parser import parse, read_source, reporting_deep_nesting
+from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.diagnostic import (
     ConfigError,
@@ -58,6 +59,7 @@ _MAX_LINES_LISTED: Final = 5
 _NAMING_ATTRIBUTES: Final = ("name", "other", "changed", "sort", "what", "operation")
 _F_STRING_TEXT: Final = re.compile(r"\bf(?=')|(?<=\})\w+")
 _VARIABLE: Final = re.compile(r"""(?<![\w.'"])(?!\d)\w+""")
+_has_mixed_dict = re.compile(r"dict with keys|dict\[str, ((Any|object)\]|\w+ \| (?!None))").search
 
 
 def select_tier(file: LoadedFile, name: str) -> LoadedSpec:
@@ -123,6 +125,9 @@ def _lower_or_declare(file: LoadedFile, name: str) -> LoadedSpec:
         for found in (errors, limits)
     )
     limits = [_with_process_help(x, file, name) for x in without_generated_names(limits, file)]
+    for module in file.local_modules():
+        if any(limit.span.path == module.source.path for limit in limits):
+            limits = _with_idiom_helps(limits, module.source)
     # Only the compiler checks shift invariance, so such a spec cannot fall back.
     if limits and (sort := _monotonic_sort(file)):
         span = file.get_spec(name).span
@@ -204,6 +209,45 @@ def _with_process_help(limit: Diagnostic, file: LoadedFile, name: str) -> Diagno
         )
         return replace(limit, instead=hint, keeps_meaning=True)
     return limit
+
+
+def _with_idiom_helps(limits: Sequence[Diagnostic], source: SourceFile) -> list[Diagnostic]:
+    """Reword the limits whose cause is an idiom of `source` that the IR no longer shows."""
+    nodes = [*ast.walk(parse(source))]
+    written = {source.span(node): node for node in nodes if isinstance(node, ast.expr)}
+    exits = [x for x in nodes if isinstance(x, ast.FunctionDef) and x.name == "__exit__"]
+    blocks = [(type(x), source.span(x)) for x in nodes if isinstance(x, ast.With) or x in exits]
+    branches = {side for x in nodes if isinstance(x, ast.IfExp) for side in (x.body, x.orelse)}
+    tests = (x for x in nodes if isinstance(x, ast.Call) and is_name(x.func, "isinstance"))
+    tested = {node for test in tests for node in ast.walk(test)}
+
+    def reword(limit: Diagnostic) -> Diagnostic:
+        around = {kind for kind, span in blocks if span.line <= limit.span.line <= span.end_line}
+        match limit, written.get(limit.span):
+            case SharedObjectChanged(other=other), _ if ast.FunctionDef in around:
+                return checks.GuardHoldsObject("", other, 0, span=limit.span)
+            case checks.SharedFields(name, other, is_saved=True), _ if exits and ast.With in around:
+                if name.startswith("self."):  # the process: none of its locals has the object
+                    return checks.GuardHoldsObject("", other, 0, span=limit.span)
+            case typing.UnsupportedType() as note, node if "type argument" in note.instead:
+                hint = "test for the value's other types, as in `is not None`"
+                return replace(note, instead=hint) if node in tested else note
+            case expressions.NotAValue(what="a class") as note, node if node in branches:
+                hint = "call a class in each branch: `A(...) if condition else B(...)`"
+                return replace(note, instead=hint, keeps_meaning=True)
+            case typing.TypeMismatch(found="a single-use iterator") as note, ast.Call(callee):
+                if isinstance(callee, ast.Attribute) and callee.attr == "items":
+                    hint = "if it is only iterated, before the dict changes, wrap it in `list(...)`"
+                    return replace(note, found="a view of a dict", instead=hint)
+            case typing.LocalChangesType(_, "list[?]", after, generated_names=[_, *_]), _:
+                return typing.NeedsAnnotation("result", f"def f(...) -> {after}", span=limit.span)
+            case typing.TypeMismatch() | typing.NestedMutableType(), x:
+                is_lookup = isinstance(x, ast.Subscript) and ast.unparse(x).endswith("']")
+                if _has_mixed_dict(source.text) and (is_lookup or _has_mixed_dict(limit.message)):
+                    return typing.MixedDict("", "", "", span=limit.span, keeps_meaning=True)
+        return limit
+
+    return [*dict.fromkeys(reword(x) if x.span.path == source.path else x for x in limits)]
 
 
 def _monotonic_sort(file: LoadedFile) -> str | None:

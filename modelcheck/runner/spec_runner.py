@@ -264,6 +264,7 @@ class SpecRun:
         verdict, reason, exit_code = spec_status(result)
         compile_s = self._load_s + spec.seconds
         reasons = (*result.obstacles, *spec.loaded.reasons)
+        distinct = {(x.span.path, x.span.line, x.span.column, x.message): x for x in reasons}
         return Outcome(
             spec=spec.spec,
             spec_hash=spec.loaded.hash,
@@ -277,7 +278,7 @@ class SpecRun:
             engine=result.engine,
             parameters=spec.parameters,
             warnings=spec.loaded.warnings,
-            not_compiled=() if result.engine == "native" else reasons,
+            not_compiled=() if result.engine == "native" else tuple(distinct.values()),
         )
 
 

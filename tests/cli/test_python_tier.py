@@ -187,6 +187,26 @@ def test_no_message_or_help_names_a_temporary(use: str, capfd: pytest.CaptureFix
     assert not re.search(r"x_\d|`value", err)
 
 
+def test_a_helper_that_is_inlined_twice_gives_one_reason(capfd: pytest.CaptureFixture[str]) -> None:
+    spec = """\
+from modelcheck import Spec, action
+class Cell:
+    def __init__(self): self.n = 0
+class Handle:
+    def __init__(self, cell): self.cell = cell
+    def flip(self): self.cell.n = 1 - self.cell.n
+class Cells(Spec):
+    cell: Cell = Cell()
+    @action
+    def step(self):
+        Handle(self.cell).flip()
+        Handle(self.cell).flip(); Handle(self.cell).flip()
+"""
+    Path("cells.py").write_text(spec, encoding="utf-8")
+    reasons = json.loads(mc("check cells.py --json", capfd)[1])["not_compiled"]
+    assert {reasons.count(reason) for reason in reasons} == {1}
+
+
 def test_a_violation_quotes_the_claim_and_its_fields(capfd: pytest.CaptureFixture[str]) -> None:
     code, out, _ = mc("check bank.py::Generous", capfd)
     assert code == 12

@@ -37,7 +37,7 @@ def check_lazy_loop(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIt
     for node in walk(*loop.body):
         for name, span in _written_variables(node, rebindable, call_graph):
             if name in read:
-                hint = "a generator is lazy, so it sees the changes that the loop makes"
+                hint = "if the loop ends right after this change, wrap its iterable in `list(...)`"
                 yield ChangedWhileIterated(name, loop.span.line, hint, span=span)
 
 

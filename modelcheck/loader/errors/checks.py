@@ -32,6 +32,13 @@ class HelperNotInlined(SharedObjectChanged):
     help_template = "on line {line}, save any result and `break`; return after that loop"
 
 
+class GuardHoldsObject(SharedObjectChanged):
+    """A context manager keeps a reference to a mutable part of a field."""
+
+    message_template = "a context manager holds an object of `{other}`, which is mutated"
+    help_template = "replace each `with` by `try` and `finally`, and create no context manager"
+
+
 class StaleAlias(Rewritable):
     """A name is read after its object was mutated through an alias."""
 
@@ -69,10 +76,13 @@ class SharedEntries(Rewritable):
 
 
 class SavedTwice(SharedEntries):
-    """A process saves two references to an object, which `line` mutates."""
+    """A process may save two references to an object, which `line` mutates."""
 
-    message_template = "a `yield` may save one object twice, in `{name}`; line {line} mutates it"
-    help_template = "if no other name must see that change, make it on a `copy.deepcopy(...)`"
+    message_template = "cannot show that `{name}` is unshared at a `yield`; line {line} mutates it"
+    help_template = (
+        "if no other name must see that change, make it on a `copy.deepcopy(...)`, "
+        "or copy a returned list: `list((yield from ...))`"
+    )
 
 
 class SharedFields(Rewritable):

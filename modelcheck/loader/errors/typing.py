@@ -22,6 +22,7 @@ class UnsupportedType(Rewritable):
 HASHED_ROLES: Final = ("a member of a set", "a key", "an element of a Counter")
 """The places where CPython rejects a mutable value too."""
 SAVED_BY_LOOP: Final = "saved by a `for` that yields"
+TUPLE_LENGTHS_HELP: Final = "if tuples of several lengths are only indexed, write them as lists"
 
 
 class NestedMutableType(NotCompilable):
@@ -63,6 +64,7 @@ class OverlappingUnion(NotCompilable):
 
     code = "MC206"
     message_template = "`{left}` and `{right}` {where} have values in common"
+    help_template = TUPLE_LENGTHS_HELP
 
     left: str
     right: str
@@ -113,6 +115,13 @@ class TypeMismatch(NotCompilable):
     expected: str
     found: str
     instead: str
+
+
+class MixedDict(TypeMismatch):
+    """Dicts serve as records, in a way that leaves the type of each key unknown."""
+
+    message_template = "cannot compile this use of a dict whose values have several types"
+    help_template = "if such dicts never change, define a `@dataclass(frozen=True)` for each kind"
 
 
 class NotOrdered(NotCompilable):

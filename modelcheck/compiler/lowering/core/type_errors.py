@@ -83,7 +83,10 @@ def type_mismatch_error(expected: Type, actual: Type, span: Span) -> typing.Type
 
 def not_narrowed_error(value: Expr, needed: str) -> LoweringError:
     """Build the error for a union of which only some members have what is `needed`."""
-    return LoweringError(typing.NotNarrowed(format_type(value.type), needed, span=value.span))
+    error = typing.NotNarrowed(format_type(value.type), needed, span=value.span)
+    if _is_tuple_union(value.type) and needed in {"elements", "`[...]`"}:
+        error = replace(error, instead=typing.TUPLE_LENGTHS_HELP)
+    return LoweringError(error)
 
 
 def unordered_union_error(union: Type, whole: Type, span: Span) -> LoweringError:
@@ -248,7 +251,8 @@ def overlap_error(left: Type, right: Type, span: Span, *, compared: bool = False
     right_text = show(right) + _string_note(right, left)
     if compared:
         return typing.OverlappingUnion(left_text, right_text, "are compared here, but", span=span)
-    return typing.OverlappingUnion(left_text, right_text, span=span)
+    has_help = type(left) is not type(right) and {*map(collection_name, (left, right))} == {"tuple"}
+    return typing.OverlappingUnion(left_text, right_text, span=span, keeps_meaning=has_help)
 
 
 def _is_wrong_type(expected: Type, actual: Type) -> bool:
