@@ -237,6 +237,8 @@ class Observations:
     inspecting_classes: frozenset[str]
     """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""
     writes_frozen_objects: bool
+    bypasses_attribute_lookup: bool
+    """Whether code may reach an object's attributes without its class's `__getattribute__`."""
     reads_decimal_flags: bool
     """Whether code may see the flags that arithmetic sets in a `decimal.Context`."""
     has_default_dicts: bool

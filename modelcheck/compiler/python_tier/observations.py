@@ -92,6 +92,9 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
         writes_frozen_objects=is_partial
         or bool(inspecting)
         or source_analyses.writes_frozen_objects(nodes),
+        bypasses_attribute_lookup=is_partial
+        or "" in inspecting
+        or any(map(source_analyses.bypasses_attribute_lookup, nodes)),
         reads_decimal_flags=is_partial or source_analyses.names_attribute(nodes, "flags"),
         has_default_dicts=analysis.has_default_dicts,
         lookup_tables=source_analyses.find_lookup_tables(all_trees, effects)

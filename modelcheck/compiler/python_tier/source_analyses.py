@@ -17,6 +17,7 @@ from modelcheck.loader.syntax.traversal import named_assignments, walk
 _ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 
 _CONSTRUCTORS: Final = frozenset({"__init__", "__post_init__"})
+_RAW_READERS: Final = {"__getattribute__", "__getstate__", "getattr_static", "getmembers_static"}
 _WRITERS: Final = frozenset({"__setattr__", "__delattr__", "__setstate__", *_CONSTRUCTORS})
 _FACTORIES: Final = frozenset({"set", "frozenset", "list", "tuple", "dict", "int", "bool", "str"})
 _READERS: Final = frozenset({"len", "bool", "all", "any", "sum", "sorted", "oneof"}) | _FACTORIES
@@ -130,6 +131,19 @@ def names_attribute(nodes: Sequence[ast.AST], name: str) -> bool:
         or (isinstance(node, ast.Constant) and node.value == name)
         for node in nodes
     )
+
+
+def bypasses_attribute_lookup(node: ast.AST) -> bool:
+    """Return whether a node may read an object's storage directly, or replace it or its class."""
+    match node:
+        case ast.Attribute(attr=name, ctx=ast.Load()):
+            return name in _RAW_READERS
+        case ast.Attribute(attr=name) | ast.Constant(value=str(name)):
+            return name in _RAW_READERS or name in {"__class__", "__dict__"}
+        case ast.alias(name=name) | ast.ImportFrom(module=name):
+            return name in _RAW_READERS or name in {"gc", "ctypes"}
+        case _:
+            return False
 
 
 def writes_frozen_objects(nodes: Sequence[ast.AST]) -> bool:

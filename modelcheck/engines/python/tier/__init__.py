@@ -12,6 +12,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     comparison                  compare two expansions; mirrors
     bindings, choices           enumerate arguments and the results of `oneof`; the cache of runs
     views, entries              refine that cache from whole fields to their entries
+    attributes                  refine it to the attributes of the objects within a field
     instances, heap             freeze and thaw an instance; a single object
     aliasing, frames            objects that two places share; the saved locals of processes
     bounds, globals_snapshot    detect a value out of bounds; a change outside the state

@@ -57,6 +57,8 @@ _MAX_PROJECTIONS: Final = 1 << 13
 _T = TypeVar("_T")
 
 _MAX_ENTRIES: Final = 1 << 15
+_TESTS_PER_ENTRY: Final = 4
+"""A long path counts as several entries, since each test takes memory."""
 _TRIAL_MISSES: Final = 4096
 """The number of misses after which the hit rate of a method is judged, again and again."""
 _TRIAL_ACCESSES: Final = 1 << 16
@@ -288,11 +290,11 @@ class ReadCache(Generic[_T]):
     `None`.  LTSmin caches transitions in a similar way, by whole fields.
     """
 
-    __slots__ = ("_size", "root")
+    __slots__ = ("_size", "hits", "root")
 
     def __init__(self) -> None:
         self.root: PyObject = None
-        self._size = 0
+        self._size = self.hits = 0
 
     def get(self, state: InternedState) -> _T | None:
         """Return the result for a state, or `None` on a miss."""
@@ -300,6 +302,8 @@ class ReadCache(Generic[_T]):
         while class_of(node) is tuple:
             field, answers, subtrees = node
             node = subtrees.get(state[field] if answers is None else answers(state[field]))
+        if node is not None:
+            self.hits += 1
         return node
 
     def put(self, state: InternedState, reads: Iterable[int | Probe], result: _T) -> bool:
@@ -311,9 +315,8 @@ class ReadCache(Generic[_T]):
         tests: dict[PyObject, None] = dict.fromkeys(reads)
         if all(map(tests.__contains__, range(len(state)))):  # It has read every field whole.
             return False
-        if self._size == _MAX_ENTRIES:
+        if self._size >= _MAX_ENTRIES:
             self.root, self._size = None, 0
-        self._size += 1
         # Follow the existing path, crossing off its tests.  `parent[key]` is the current position;
         # `top` gives the root a parent too.
         top: dict[int, PyObject] = {0: self.root}
@@ -324,6 +327,7 @@ class ReadCache(Generic[_T]):
             key = state[field] if answers is None else answers(state[field])
             tests.pop(field if answers is None else (field, answers), None)
         # Extend the path by the remaining tests.
+        self._size += 1 + len(tests) // _TESTS_PER_ENTRY
         for test in tests:
             field, answers = (test, None) if type(test) is int else test
             subtrees: dict[int, PyObject] = {}

@@ -16,7 +16,7 @@ See `steps.py` for ties and `comparison.py` for mirrors.  To locate a rejection,
 under a tracer.  For example, `return self.queue.pop() > 0` leaves `queue` with another node than
 the state has.  The guard resets the view, and traces the claim up to the line that changes it.
 
-A pure claim is a function of the fields that it reads, so its results are memoised by them in a
+A pure claim is a function of the fields and attributes that it reads, and is memoised by them in a
 `ReadCache`.  A claim that reads only `x` normally runs once for each value of `x`, and a hit is not
 checked.  Step invariants, and evaluations that call `old`, `happened` or `possible`, depend on more
 and are not memoised.  Neither is an evaluation that reads every field, or one on an eager instance.
@@ -57,6 +57,22 @@ from modelcheck.source.span import Span
 _RAISED: Final = object()
 """The verdict of an evaluation that raises, whatever the error."""
 _UNKNOWN_FIELD: Final = -1
+_TRIAL_MISSES: Final = 1024
+
+
+class _ClaimCache(ReadCache[PyObject]):
+    """The results of a claim or a condition, by attribute for as long as that pays."""
+
+    uses_ghosts = True
+    _misses = 0
+
+    def count_miss(self) -> None:
+        """Switch ghosts off for good after a trial with fewer hits than misses."""
+        self._misses += 1
+        if self._misses == _TRIAL_MISSES and self.uses_ghosts:
+            if self.hits < self._misses:
+                self.uses_ghosts, self.root = False, None
+            self.hits = self._misses = 0
 
 
 class _FormulaCaches(NamedTuple):
@@ -64,7 +80,7 @@ class _FormulaCaches(NamedTuple):
 
     labels: tuple[PyObject, ...]
     """Kept alive, because the binding is looked up by their `id`s."""
-    by_condition: defaultdict[int, ReadCache[bool]]
+    by_condition: defaultdict[int, _ClaimCache]
     """By the position of the condition in the formula, from left to right."""
 
 
@@ -77,18 +93,48 @@ class ClaimGuard:
         self._count = 0
         self._normal_forms: dict[Node, object] = {}
 
-    def run(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
+    def run_and_store(
+        self, view: PyObject, evaluate: Callable[[], PyObject], cache: _ClaimCache
+    ) -> PyObject:
+        """Return the result of `run`, and try to cache it.  Requires: `view` is lazy and unread."""
+        context, reads = current_run.get(), self._instances.reads
+        queries = getattr(context, "queries", None)
+        reads.clear()
+        cache.count_miss()
+        result = self.run(view, evaluate, uses_ghosts=cache.uses_ghosts)
+        # After `old`, `happened` or `possible`, the result depends on more than `reads`.
+        if queries is not None and queries == getattr(context, "queries", None):
+            cache.put(view.modelcheck_state, reads, result)
+        return result
+
+    def _with_ghosts(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
+        """Return `evaluate()`, recorded by attribute, and leave no ghost in `view`."""
+        instances, recorder = self._instances, self._instances.attributes
+        recorder.instance = view
+        try:
+            result = evaluate()
+            if recorder.opened and instances.is_unchanged(view):
+                instances.forget_fields(view)
+                recorder.stop()
+        finally:
+            recorder.read_everything()  # An error or a change is examined on ordinary objects.
+        return result
+
+    def run(
+        self, view: PyObject, evaluate: Callable[[], PyObject], *, uses_ghosts: bool = False
+    ) -> PyObject:
         """Return `evaluate()`, which reads `view` and the context's previous state.
 
         Raises: what `evaluate` raises; `SpecError`.
         """
         runner, control, method = self._runner, self._control, self._method
         self._count += 1
+        recorded = partial(self._with_ghosts, view, evaluate) if uses_ghosts else evaluate
         try:
             with runner.output:
                 control.saw_set_order, control.fuel = False, MAX_ITERATIONS
                 control.saw_ties = False
-                result = evaluate()
+                result = recorded()
                 # Read the flags now, since the checks run the claim again.
                 depends_on_order, has_ties = control.saw_set_order, control.saw_ties
                 has_ties |= self._instances.heap.has_tied_values
@@ -97,13 +143,18 @@ class ClaimGuard:
                 if what := self._instances.globals.end_run():
                     runner.reject_global_mutation(what, method.name, method.span, evaluate)
                 is_sampled = self._count <= THOROUGH_RUNS or self._count % SAMPLE_PERIOD == 0
+                read_count = len(self._instances.reads)
                 if is_sampled:
                     self._check_determinism(view, evaluate, result)
                 if (is_sampled or has_ties) and self._instances.heap.has_unordered_dicts:
                     self._check_dict_order(view, evaluate, result)
+                if is_sampled and uses_ghosts and not has_ties:
+                    # The sample has run without ghosts, and must not widen the cached reads.
+                    del self._instances.reads[read_count:]
+                    self._instances.forget_fields(view)
                 mirrors = self._mirrors(view) if runner.instances.has_mirrors else ()
                 if depends_on_order or mirrors:
-                    self._check_reverse_order(view, evaluate, result, mirrors)
+                    self._check_reverse_order(view, recorded, result, mirrors)
         except REJECTING_EXCEPTIONS as error:
             raise runner.locator.rejection(error, method.name, method.span) from None
         except errors.Unfreezable as error:
@@ -287,7 +338,7 @@ class PythonTierClaim(BoundClaim):
         self._runner = runner
         self._callee = Callee(method, 0, runner.options)
         self._guard = ClaimGuard(runner, method)
-        self._caches: list[ReadCache[list[ClaimWitness]]] = [ReadCache(), ReadCache()]
+        self._caches = [_ClaimCache(), _ClaimCache()]
         """The results of `find_bindings`, indexed by `truth`."""
 
     def has_no_bindings(self, state: InternedState, /, *, truth: bool) -> bool:
@@ -303,14 +354,10 @@ class PythonTierClaim(BoundClaim):
             return self._guard.run(view, partial(self._evaluate, view, truth))
         outcomes = self._caches[truth].get(state)
         if outcomes is None:
-            context = current_run.get()
             # Use a new instance: a field that `view` has already thawed would not be recorded.
-            view, queries = instances.instance_over(state), getattr(context, "queries", None)
-            instances.reads.clear()
-            outcomes = self._guard.run(view, partial(self._evaluate, view, truth))
-            # After `old`, `happened` or `possible`, the result depends on more than `reads`.
-            if queries is not None and queries == getattr(context, "queries", None):
-                self._caches[truth].put(state, instances.reads, outcomes)
+            view = instances.instance_over(state)
+            evaluate = partial(self._evaluate, view, truth)
+            outcomes = self._guard.run_and_store(view, evaluate, self._caches[truth])
         return outcomes
 
     def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimWitness]:
@@ -417,7 +464,7 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
         except Disabled:
             return Formula("all_of", ())  # true, so a disabled binding does not count
 
-    def holds(condition: Callable[[], PyObject], view: PyObject, cache: ReadCache[bool]) -> bool:
+    def holds(condition: Callable[[], PyObject], view: PyObject, cache: _ClaimCache) -> bool:
         state, context = getattr(view, STATE_ATTRIBUTE, None), current_run.get()
         queries = getattr(context, "queries", None)
         if state is None or queries is None or not instances.tracks_reads(state):
@@ -428,13 +475,10 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
                 return guard.run(view, lambda: _truth(condition()))
             # Another condition may have thawed fields, whose reads would go unrecorded.
             instances.forget_fields(view)
-            instances.reads.clear()
-            result = guard.run(view, lambda: _truth(condition()))
-            if queries == getattr(context, "queries", None):
-                cache.put(state, instances.reads, result)
+            result = guard.run_and_store(view, lambda: _truth(condition()), cache)
         return result
 
-    def with_guards(claim: PyObject, view: PyObject, caches: Iterator[ReadCache[bool]]) -> PyObject:
+    def with_guards(claim: PyObject, view: PyObject, caches: Iterator[_ClaimCache]) -> PyObject:
         if isinstance(claim, Formula):
             return Formula(
                 claim.word, tuple([with_guards(operand, view, caches) for operand in claim.claims])
@@ -451,7 +495,7 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
                 raise
             except BaseException as error:  # noqa: BLE001  # user code may raise anything
                 _reject_formula(runner, method, error)
-            bindings[key] = _FormulaCaches(labels, defaultdict(ReadCache))
+            bindings[key] = _FormulaCaches(labels, defaultdict(_ClaimCache))
         caches = map(bindings[key].by_condition.__getitem__, count())
         return with_guards(build(view, labels), view, caches)
 

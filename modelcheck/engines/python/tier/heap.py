@@ -52,7 +52,7 @@ _REFERENCE_RANK: Final = 9
 """Starts the sort key of a leaf that refers to a constant, to the spec or to a component."""
 
 _SEQUENCES: Final[tuple[object, ...]] = (list, deque)
-_EMPTY: Final[tuple[PyObject, ...]] = ({}, set(), [], (), frozenset())
+_EMPTY: Final[tuple[PyObject, ...]] = ({}, set(), [], (), frozenset(), deque())
 
 
 class _Thawers(dict[Node, Callable[[], PyObject]]):
@@ -112,7 +112,7 @@ class Heap:
         self.reverses_dicts = False
         """Whether the fields that are thawed have such dicts in reverse order."""
         # The sets and mappings in which a step could change the hash of a key.
-        self._with_mutable_keys: set[Node] = set()
+        self.with_mutable_keys: set[Node] = set()
         # The inverse of `immutable`, which keeps the objects alive and so their `id`s unique.
         self.by_id: dict[int, Node] = {}
         self._known = self.by_id.get
@@ -165,6 +165,9 @@ class Heap:
             items = obj
         elif cls is int or cls is str:
             return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
+        elif cls is deque and obj.maxlen is None:
+            items = obj
+            self.visited.append(id(obj))
         else:
             return self._freeze_other(obj, mask)
         # This key skips the canonical sort, so several may lead to one node.
@@ -174,7 +177,7 @@ class Heap:
         node = self._by_content.get(tuple(key))
         if node is None:
             node = self._by_content[tuple(key)] = self.intern(self._shapes[cls], key[2:], mask)
-        if node in self._with_mutable_keys:
+        if node in self.with_mutable_keys:
             structure.check_keys(obj, cls)
         return node
 
@@ -184,7 +187,7 @@ class Heap:
         This is the quick test that a claim has left a field unchanged.
         """
         parts, known = self.parts.get(node), self._known
-        if parts and parts[0].cls is type(obj) and node not in self._with_mutable_keys:
+        if parts and parts[0].cls is type(obj) and node not in self.with_mutable_keys:
             if type(obj) is set:
                 members = {*map(known, map(id, obj))}
                 if len(obj) == len(members) == len(parts[1]) and members.issuperset(parts[1]):
@@ -243,7 +246,7 @@ class Heap:
         node = self._by_content.get(key)
         if node is None:
             node = self._by_content[key] = self.intern(shape, nodes, mask)
-        if node in self._with_mutable_keys:
+        if node in self.with_mutable_keys:
             structure.check_keys(obj, shape.base)
         return node
 
@@ -384,7 +387,7 @@ class Heap:
             count = len(children) - len(shape.names)
             keys = children[: count // 2] if shape.is_mapping else children[:count]
             if not self._immutable_nodes.issuperset(keys):
-                self._with_mutable_keys.add(node)
+                self.with_mutable_keys.add(node)
         self.parts[node], self._by_content[parts] = parts, node
         return node
 

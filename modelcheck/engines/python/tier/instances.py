@@ -36,6 +36,7 @@ from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.choice_enumeration import InstanceFactory, InternedState, OutOfBounds
 from modelcheck.engines.python.tier import aliasing
+from modelcheck.engines.python.tier.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.bounds import NodeBounds
 from modelcheck.engines.python.tier.entries import Entries, Probe
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
@@ -184,6 +185,7 @@ class PythonTierInstances(InstanceFactory):
 
         Whoever uses it clears it.
         """
+        self.attributes = AttributeRecorder(description, self.heap, self.reads)
         self.writes: list[tuple[int, Node]] = []
         """The fields that the last lazy instance to be frozen may have changed."""
         self._bounds = BoundsChecker(self._show, self.heap.by_id, set())
@@ -212,7 +214,7 @@ class PythonTierInstances(InstanceFactory):
             namespace["__repr__"] = format_instance
         layout.eager = state_proxies.lookalike_subclass(layout.description.cls, namespace)
         for name, slot in layout.slots.items():
-            namespace[name] = _LazyField(self.heap, self.reads, slot, layout, is_root=not path)
+            namespace[name] = _LazyField(self, slot, layout, is_root=not path)
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(name, component, is_root=not path)
         layout.lazy = state_proxies.lookalike_subclass(layout.description.cls, namespace)
@@ -383,7 +385,10 @@ class PythonTierInstances(InstanceFactory):
     def _has_state(self, layout: _Layout, obj: PyObject, state: InternedState) -> bool:
         for name, value in obj.__dict__.items():
             if (slot := layout.slots.get(name)) is not None:
-                if not self.heap.has_node(value, slot.mask, state[slot.index]):
+                if slot.index in self.attributes.opened:
+                    if self.attributes.change(slot.index, value, slot.mask) is not None:
+                        return False
+                elif not self.heap.has_node(value, slot.mask, state[slot.index]):
                     return False
             else:
                 inner = layout.lazy_component(name, value)
@@ -408,7 +413,11 @@ class PythonTierInstances(InstanceFactory):
             for name, value in obj.__dict__.items():
                 slot = slots.get(name)
                 if slot is not None:
-                    node = nodes[slot.index] = freeze(value, slot.mask)
+                    if slot.index in self.attributes.opened:
+                        node = self.attributes.freeze(slot.index, value, slot.mask)
+                    else:
+                        node = freeze(value, slot.mask)
+                    nodes[slot.index] = node
                     self.writes.append((slot.index, node))
                     if slot.is_hidden and node != obj.modelcheck_state[slot.index]:
                         _check_arguments(layout.description, obj)
@@ -559,6 +568,9 @@ class PythonTierInstances(InstanceFactory):
         (layout,) = (layout for layout in self._layouts if layout.description.path == path)
         return self.viewable_slots.get((layout.lazy, name))
 
+    def slot(self, index: int) -> Slot:
+        return self._slots[index]
+
     def field_name(self, index: int) -> str:
         return self._slots[index].name
 
@@ -629,8 +641,10 @@ class _LazyField:
     """A non-data descriptor that thaws a field; an instance attribute takes precedence."""
 
     def __init__(
-        self, heap: Heap, reads: list[int | Probe], slot: Slot, layout: _Layout, *, is_root: bool
+        self, instances: PythonTierInstances, slot: Slot, layout: _Layout, *, is_root: bool
     ) -> None:
+        heap, reads = instances.heap, instances.reads
+        self._recorder, self._is_field = instances.attributes, not slot.is_hidden
         self._reads, self._mask, self._viewed = reads, slot.mask, slot.viewed_attribute
         self._heap, self._index, self._name = heap, slot.index, slot.attribute
         self._immutable, self._thawers = heap.immutable, heap.thawers
@@ -653,7 +667,11 @@ class _LazyField:
         attributes = instance.__dict__
         # If a view has thawed the field, use its container, which the run may have edited.
         obj: PyObject = attributes.pop(self._viewed, None)
-        if obj is None:
+        recorder = self._recorder
+        if recorder.instance is self._heap.root and self._is_field and recorder.has_ghosts(node):
+            self._reads.pop()  # Probes replace the read of the whole field.
+            obj = recorder.open(index, node, self._mask)
+        elif obj is None:
             obj = self._thawers[node]()
         attributes[self._name] = obj
         if self._heap.reverses_dicts:

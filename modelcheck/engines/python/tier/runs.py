@@ -88,6 +88,8 @@ class MethodRunner:
         self.branches.state = state
         self.effects, self.has_views = None, False  # A rejected step may have left them set.
         # A claim may be running, which asks through `possible` or `happened`.
+        if self.instances.attributes.instance is not None:
+            self.instances.attributes.read_everything()
         control, output = self.control, self.output
         saved = control.is_reversed, control.saw_set_order, control.fuel, output.is_muted
         heap = self.instances.heap
@@ -142,7 +144,10 @@ class MethodRunner:
                 self._recorder.start(instance)
             try:
                 bindings = select(callee, instance)
+                if any(binding.error is not None for binding in bindings):
+                    self.instances.attributes.read_everything()  # The error may hold a ghost.
             finally:
+                self.instances.attributes.stop()
                 self._recorder.stop()
         except choices.REJECTING_EXCEPTIONS as error:
             raise self.locator.rejection(error, name, span) from None
@@ -191,7 +196,10 @@ class MethodRunner:
         chooser.script.clear()
         while True:
             self.control.hits.clear()
-            outcome = self._run(callee, binding, state)
+            try:
+                outcome = self._run(callee, binding, state)
+            finally:
+                self.instances.attributes.stop()
             if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
                 self.branches.end_run(callee.index, outcome)
             self._note_ties(callee)

@@ -25,6 +25,7 @@ from types import GeneratorType
 from typing import Final, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.tier.attributes import Template
 from modelcheck.engines.python.tier.entries import Edit, Operation, Table, memoised
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, Slot
@@ -221,11 +222,16 @@ class ViewRecorder:
         self._in_place: dict[int, _View] = {}
         """The views whose container was still the field's at the end, by the field's index."""
         self._tables = memoised(self._table)
+        self._template_tables = memoised(self._template_table)
         self.accesses = 0
         """How often a view has been asked for since `start`."""
 
     def start(self, instance: PyObject) -> None:
-        """Switch views on.  Requires: `instance` is lazy, and `stop` follows."""
+        """Switch views and ghosts on.
+
+        Requires: `instance` is lazy; `stop` follows, and after freezing `AttributeRecorder.stop`.
+        """
+        self._instances.attributes.instance = instance
         self._instance, self._control.view_of_field = instance, self._view
         self.accesses = 0
 
@@ -247,15 +253,18 @@ class ViewRecorder:
 
     def _view(self, owner: PyObject, name: str) -> PyObject:
         """Return a view of `owner.name`, or else that attribute itself."""
-        self.accesses += 1
         instances = self._instances
         slot = instances.viewable_slots.get((type(owner), name))
+        if slot is not None and slot.index not in instances.attributes.opened:
+            self.accesses += 1
         # A field in `__dict__` has already been read as a whole, or assigned.
         if slot is None or name in owner.__dict__:
             return getattr(owner, name)
         view = self._views.get((id(owner), name))
         if view is None:
             node = owner.modelcheck_state[slot.index]
+            if instances.attributes.has_ghosts(node):
+                return getattr(owner, name)
             # The value may be unfit for a view, or the owner may be a copy of a component.
             if instances.entries.keys(node) is None or slot.owner(self._instance) is not owner:
                 return getattr(owner, name)
@@ -268,6 +277,7 @@ class ViewRecorder:
     def changes(self, state: InternedState) -> tuple[Writes, Edits]:
         """Return what the last run has changed in `state`.  Requires: it has just been frozen."""
         views, reads = self._in_place, self._instances.reads
+        templates = self._instances.attributes.templates
         writes: list[tuple[int, Node]] = []
         edits: list[tuple[int, Table]] = []
         for index, node in self._instances.writes:
@@ -275,6 +285,9 @@ class ViewRecorder:
                 # The run is reused only where the field has this same value.
                 if node != state[index]:
                     writes.append((index, node))
+            elif index in templates:
+                if (template := templates[index]) is not None:
+                    edits.append((index, self._template_tables((index, template))))
             elif (view := views.get(index)) is None:
                 # It was assigned without being read, so in another state it may be a change.
                 writes.append((index, node))
@@ -286,6 +299,15 @@ class ViewRecorder:
         """Return the table that applies a log of edits to a field, and checks its bounds."""
         slot, cls, log = edits
         edit = self._instances.entries.edit_function(cls, log, slot.mask)
+        return memoised(edit if slot.hint is None else partial(self._checked, slot, edit))
+
+    def _template_table(self, change: tuple[int, Template]) -> Table:
+        """Return the table that applies a template to a field, and checks its bounds."""
+        index, template = change
+        slot, edit = (
+            self._instances.slot(index),
+            partial(self._instances.attributes.apply, template),
+        )
         return memoised(edit if slot.hint is None else partial(self._checked, slot, edit))
 
     def _checked(self, slot: Slot, edit: Table, node: Node) -> Node:

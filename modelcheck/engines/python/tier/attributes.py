@@ -1,0 +1,348 @@
+"""Record which attributes of the objects within a field a run reads and changes.
+
+In a recorded run, a plain mutable instance is thawed as a *ghost*: an object
+of its own class whose attributes are placeholders.  Until the run ends, the class has a
+`__getattribute__` that thaws an attribute when it is first read.
+
+A *place* is a field and a path of child indexes.  Its *outline* is its value without the attributes
+of ghosts: a number or a set in full, the keys of a dict of objects, the shape of an object.  A read
+probes the outline, and the value is built from that answer alone, so the run can learn nothing that
+is not recorded.  Asking a ghost for all its attributes, as `vars`, `copy`, `pickle` and the heap
+do, probes its whole node and makes it an ordinary object.
+
+The new value of the field is a *template*, which takes what the run has not touched from the old
+value.  For example, `self.nodes["a"].term += 1` probes the outline of `nodes`, and finds 3 at the
+place of `term`.  Its template is "`nodes` with 4 at that place", whatever else the nodes hold.  A
+ghost that goes where no template can follow, such as another field, is frozen by the heap, and so
+is read in full.  Decision 037 lists the traps.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Sequence
+from functools import cache, lru_cache, partial
+from inspect import isdatadescriptor
+from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.engines.python.tier.entries import Probe, Table, memoised
+from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
+from modelcheck.lang import Component, Spec
+from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.structure import PyObject, Shape, decompose
+
+_MAX_DEPTH: Final = 8
+"""A value at the end of a path of this length is read in full, which bounds all recursion here."""
+_MAX_ANSWERS: Final = 1 << 12
+_UNREAD: Final = object()
+_CONTAINERS: Final = {cls: decompose(cls())[0] for cls in (dict, list, deque)}
+_WHOLE_OBJECT: Final = frozenset({"__dict__", "__getstate__", "__reduce__", "__reduce_ex__"})
+_INERT_MODULES: Final = ("builtins", "abc", "typing")
+"""The bases that they define have no state and read none."""
+
+_Outline: TypeAlias = int
+"""The node of a value without ghosts, or else `~n` for entry `n` of the table of outlines."""
+
+
+class _Patched(NamedTuple):
+    """The old value at a path, with the children at some indexes replaced."""
+
+    path: tuple[int, ...]
+    patches: tuple[tuple[int, Template], ...]
+
+
+class _Built(NamedTuple):
+    """A new container."""
+
+    shape: Shape
+    children: tuple[Template, ...]
+
+
+Template: TypeAlias = Node | _Patched | _Built
+
+
+class _Place:
+    """A position within a field, with the probes of its node and of its outline."""
+
+    def __init__(
+        self, heap: Heap, outlines: Sequence[Table], field: int, path: tuple[int, ...] = ()
+    ) -> None:
+        parts = heap.parts
+
+        def answer(describe: Table, node: Node) -> int:
+            try:
+                for index in path:
+                    node = parts[node][1][index]
+            except LookupError:  # A decision tree may ask this of a value with another structure.
+                return ABSENT
+            return describe(node)
+
+        self.field, self.path = field, path
+        self.whole: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, int))
+        self.outline: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, outlines[len(path)]))
+        self.unchanged = _Patched(path, ())
+        self.child: Callable[[int], _Place] = cache(
+            lambda index: _Place(heap, outlines, field, (*path, index))
+        )
+
+
+class _Origin:
+    """What the ghosts or containers with one place, outline and order mask have in common."""
+
+    def __init__(
+        self, heap: Heap, place: _Place, mask: int, shape: Shape, items: tuple[_Outline, ...]
+    ) -> None:
+        self.place, self.mask, self.shape, self.items = place, mask, shape, items
+        masks = heap.child_masks(shape, len(shape.names), mask)
+        self.attributes = {name: (place.child(n), masks[n]) for n, name in enumerate(shape.names)}
+        self.placeholders: dict[str, PyObject] = dict.fromkeys(shape.names, _UNREAD)
+
+
+class AttributeRecorder:
+    """Gives ghosts to one run at a time, and describes what that run has changed."""
+
+    def __init__(self, description: SpecDescription, heap: Heap, reads: list[int | Probe]) -> None:
+        self._heap, self._reads = heap, reads
+        self._modules = {namespace.get("__name__") for namespace in description.namespaces}
+        if description.observations.bypasses_attribute_lookup:
+            self._modules.clear()
+        self._allows_ghosts = cache(self._is_plain)
+        self._outline_ids: dict[tuple[Shape, tuple[_Outline, ...]], _Outline] = {}
+        self._outline_parts: list[tuple[Shape, tuple[_Outline, ...]]] = []
+        self._outlines = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
+        self._roots = cache(partial(_Place, heap, self._outlines))
+        self._origins = memoised(self._origin)
+        self._dict_orders = memoised(lambda key: heap.child_order(_CONTAINERS[dict], *key))
+        self.instance: PyObject = None
+        """The lazy instance of the recorded run.  Whoever sets it must call `stop`."""
+        self.opened: dict[int, Node] = {}
+        """The node of each field that the run has thawed with ghosts."""
+        self.templates: dict[int, Template | None] = {}
+        """Their new values, once they are frozen; `None` for no change."""
+        # These two are keyed by `id`, and keep their objects alive.
+        self._ghosts: dict[int, tuple[_Origin, dict[str, PyObject], PyObject]] = {}
+        self._containers: dict[int, tuple[_Origin, PyObject]] = {}
+        self._answers: dict[_Place, _Outline] = {}
+        self._hooked: set[type] = set()
+        self._hook = self._make_hook()
+
+    def stop(self) -> None:
+        """End the recording and restore the classes.  Requires: no ghost is used afterwards."""
+        self.instance = None
+        if self.opened:
+            while self._hooked:
+                type.__delattr__(self._hooked.pop(), "__getattribute__")
+            for table in self.opened, self.templates, self._ghosts, self._containers, self._answers:
+                table.clear()
+
+    def read_everything(self) -> None:
+        """End the recording so that the run's objects can outlive it."""
+        self._reads += self.opened
+        for key in [*self._ghosts]:
+            self._fill(key)
+        self.stop()
+
+    # Outlines
+
+    def has_ghosts(self, node: Node) -> bool:
+        """Return whether a field with this value is recorded by attribute."""
+        return self._outlines[0](node) < 0
+
+    def _is_plain(self, shape: Shape) -> bool:
+        """Return whether objects of this shape can be ghosts."""
+        cls = shape.cls
+        if shape.base is not object or shape.is_frozen or not shape.names:
+            return False
+        if issubclass(cls, (Spec, Component)) or cls in self._heap.frames.slots:
+            return False
+        # Objects that are hashed by value can tie in a dict, which only the heap detects.  And the
+        # user's own `==` could meet a placeholder, when the globals are compared after a run.
+        code = getattr(cls.__eq__, "__code__", None)
+        has_generated_eq = code is not None and code.co_filename == "<string>"
+        if not shape.has_identity and (cls.__hash__ or not has_generated_eq):
+            return False
+        return cls.__module__ in self._modules and all(
+            base.__module__ in self._modules
+            and vars(base).get("__getattribute__", self._hook) is self._hook
+            and vars(base).keys().isdisjoint(("__slots__", "__del__"))
+            and not any(isdatadescriptor(vars(base).get(name)) for name in shape.names)
+            for base in cls.__mro__
+            if base.__module__ not in _INERT_MODULES
+        )
+
+    def _outline(self, depth: int, node: Node) -> _Outline:
+        heap = self._heap
+        if depth == _MAX_DEPTH or node in heap.immutable or node not in heap.parts:
+            return node
+        shape, children = heap.parts[node]
+        if shape is _CONTAINERS.get(shape.cls) and node not in heap.with_mutable_keys:
+            items = (*map(self._outlines[depth + 1], children),)
+            if items == children:
+                return node
+        elif self._allows_ghosts(shape):
+            items = ()
+        else:
+            return node
+        if (shape, items) not in self._outline_ids:
+            self._outline_parts.append((shape, items))
+            self._outline_ids[shape, items] = -len(self._outline_parts)
+        return self._outline_ids[shape, items]
+
+    def _origin(self, key: tuple[_Place, _Outline, int]) -> _Origin:
+        place, outline, mask = key
+        return _Origin(self._heap, place, mask, *self._outline_parts[~outline])
+
+    # Thawing
+
+    def open(self, field: int, node: Node, mask: int) -> PyObject:
+        """Return the value of a field, with ghosts."""
+        self.opened[field] = node
+        return self._read(self._roots(field), mask)
+
+    def _make_hook(self) -> Callable[[PyObject, str], PyObject]:
+        look_up, ghosts = object.__getattribute__, self._ghosts
+
+        def get_attribute(obj: PyObject, name: str) -> PyObject:
+            value = look_up(obj, name)
+            if value is _UNREAD:
+                origin, attributes, _ = ghosts[id(obj)]
+                value = attributes[name] = self._read(*origin.attributes[name])
+            elif name in _WHOLE_OBJECT and id(obj) in ghosts:
+                self._fill(id(obj))
+            return value
+
+        return get_attribute
+
+    def _ask(self, place: _Place, probe: Probe) -> _Outline:
+        """Record a probe and return its answer.  A run sees the state in no other way."""
+        self._reads.append(probe)
+        self._heap.root = self.instance
+        field, answers = probe
+        answer = self._answers[place] = answers(self.opened[field])
+        return answer
+
+    def _read(self, place: _Place, mask: int) -> PyObject:
+        outline = self._ask(place, place.outline)
+        return self._heap.thawers[outline]() if outline >= 0 else self._thaw(place, outline, mask)
+
+    def _thaw(self, place: _Place, outline: _Outline, mask: int) -> PyObject:
+        """Return a ghost, or a container that has some."""
+        origin = self._origins((place, outline, mask))
+        cls = origin.shape.cls
+        if origin.attributes:
+            if cls not in self._hooked:
+                type.__setattr__(cls, "__getattribute__", self._hook)
+                self._hooked.add(cls)
+            obj, attributes = object.__new__(cls), origin.placeholders.copy()
+            object.__setattr__(obj, "__dict__", attributes)
+            self._ghosts[id(obj)] = origin, attributes, obj
+            return obj
+        thawers = self._heap.thawers
+        items = [
+            thawers[item]() if item >= 0 else self._thaw(place.child(index), item, mask >> 1)
+            for index, item in enumerate(origin.items)
+        ]
+        obj = cls(zip(items, items[len(items) // 2 :], strict=False) if cls is dict else items)
+        self._containers[id(obj)] = origin, obj
+        return obj
+
+    def _fill(self, key: int) -> None:
+        """Make the ghost with this `id` an ordinary object, which reads its whole node."""
+        origin, attributes, _ = self._ghosts.pop(key)
+        shape, children = self._heap.parts[self._ask(origin.place, origin.place.whole)]
+        for name, child in zip(shape.names, children, strict=True):
+            if attributes.get(name) is _UNREAD:
+                attributes[name] = self._heap.thawers[child]()
+
+    # Freezing
+
+    def change(self, field: int, obj: PyObject, mask: int) -> Template | None:
+        """Return the template of an opened field, or `None` if the reads imply it is unchanged.
+
+        Like `Heap.freeze`, it lists the mutable objects in `visited`, and may raise.
+        """
+        template = self._template(obj, field, 0, mask)
+        return None if self._is_same(self._roots(field), template) else template
+
+    def freeze(self, field: int, obj: PyObject, mask: int) -> Node:
+        """Return the node of an opened field, and keep its template."""
+        template = self.templates[field] = self.change(field, obj, mask)
+        return self.opened[field] if template is None else self.apply(template, self.opened[field])
+
+    def _is_same(self, place: _Place, template: Template) -> bool:
+        return template is place.unchanged or template == self._answers.get(place)
+
+    def _template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
+        heap, ghost = self._heap, self._ghosts.get(id(obj))
+        if ghost is None:
+            cls = type(obj)
+            is_container = cls is dict or cls is list or (cls is deque and obj.maxlen is None)
+            if is_container and depth < _MAX_DEPTH and self._may_hold_ghosts(obj):
+                return self._container_template(obj, field, depth, mask)
+            return heap.freeze(obj, mask)
+        origin, attributes, _ = ghost
+        place = origin.place
+        # Under another mask its dicts have other nodes; further down it may be nested too deeply.
+        is_movable = place.field == field and origin.mask == mask and depth <= len(place.path)
+        if not is_movable or (*attributes,) != origin.shape.names:
+            return heap.freeze(obj, mask)
+        heap.visited.append(id(obj))
+        patches: list[tuple[int, Template]] = []
+        for name, value in attributes.items():
+            if value is not _UNREAD:
+                child, inner = origin.attributes[name]
+                new = heap.by_id.get(id(value)) or self._template(value, field, depth + 1, inner)
+                if not self._is_same(child, new):
+                    patches.append((child.path[-1], new))
+        return _Patched(place.path, tuple(patches)) if patches else place.unchanged
+
+    def _may_hold_ghosts(self, container: PyObject) -> bool:
+        """Return whether a template is worth trying.  A wrong `False` only costs hits."""
+        items = container.values() if type(container) is dict else container
+        is_thawed = id(container) in self._containers
+        return is_thawed or not self._ghosts.keys().isdisjoint(map(id, items))
+
+    def _container_template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
+        heap, start, is_dict = self._heap, len(self._heap.visited), type(obj) is dict
+        keys = [heap.freeze(key, mask >> 1) for key in obj] if is_dict else []
+        if not all(map(heap.immutable.__contains__, keys)):
+            del heap.visited[start:]  # or the keys would seem to be shared
+            return heap.freeze(obj, mask)
+        heap.visited.append(id(obj))
+        values = obj.values() if is_dict else obj
+        items = [*keys, *[self._template(value, field, depth + 1, mask >> 1) for value in values]]
+        if is_dict and not mask & 1:
+            # The keys decide the order.  The heap also looks for ties among the constant values.
+            nodes = (*[item if type(item) is int else ABSENT for item in items],)
+            items = [*map(items.__getitem__, self._dict_orders((nodes, mask)))]
+        origin, _ = self._containers.get(id(obj), (None, None))
+        if origin is None or origin.place.field != field or len(origin.items) != len(items):
+            return _Built(_CONTAINERS[type(obj)], tuple(items))
+        place = origin.place
+        patches = [
+            (index, item)
+            for index, item in enumerate(items)
+            if item != origin.items[index] and not self._is_same(place.child(index), item)
+        ]
+        return _Patched(place.path, tuple(patches)) if patches else place.unchanged
+
+    def apply(self, template: Template, old: Node) -> Node:
+        """Return the new node of a field.  Requires: `old` agrees with the reads of the run."""
+        heap = self._heap
+        if isinstance(template, _Patched):
+            path, patches = template
+            node = old
+            for index in path:
+                node = heap.parts[node][1][index]
+            if not patches:
+                return node
+            shape, (*children,) = heap.parts[node]
+            for index, patch in patches:
+                children[index] = patch if type(patch) is int else self.apply(patch, old)
+        elif isinstance(template, _Built):
+            shape, children = template.shape, []
+            for child in template.children:
+                children.append(child if type(child) is int else self.apply(child, old))
+        else:
+            return template
+        return heap.intern_ordered(shape, tuple(children))
