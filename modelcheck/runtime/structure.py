@@ -225,6 +225,8 @@ def _decompose(obj: PyObject, *, keeps_order: bool) -> tuple[Shape, list[PyObjec
     cls = class_of(obj)
     if cls is deque:
         return _exact_shape(cls, (), obj.maxlen), [*obj]
+    if cls is dict:
+        return _exact_shape(cls, (), None), [*obj, *obj.values()]
     base, slots = _class_layout(cls)
     if base is None:
         raise UnsupportedObject(obj)

@@ -1,8 +1,7 @@
 """Record which attributes of the objects within a field a run reads and changes.
 
-In a recorded run, a plain mutable instance is thawed as a *ghost*: an object
-of its own class whose attributes are placeholders.  Until the run ends, the class has a
-`__getattribute__` that thaws an attribute when it is first read.
+In a recorded run, a plain mutable instance is thawed as a *ghost*: an object of its own class whose
+attributes are placeholders.  During the run, the class has a `__getattribute__` that thaws them.
 
 A *place* is a field and a path of child indexes.  Its *outline* is its value without the attributes
 of ghosts: a number or a set in full, the keys of a dict of objects, the shape of an object.  A read
@@ -45,28 +44,21 @@ _Outline: TypeAlias = int
 
 
 class _Patched(NamedTuple):
-    """The old value at a path, with the children at some indexes replaced."""
+    """The old value at a path, with the children at some indexes replaced or appended."""
 
     path: tuple[int, ...]
     patches: tuple[tuple[int, Template], ...]
+    size: int | None = None
+    """The new number of children of a container."""
 
 
-class _Built(NamedTuple):
-    """A new container."""
-
-    shape: Shape
-    children: tuple[Template, ...]
-
-
-Template: TypeAlias = Node | _Patched | _Built
+Template: TypeAlias = Node | _Patched
 
 
 class _Place:
     """A position within a field, with the probes of its node and of its outline."""
 
-    def __init__(
-        self, heap: Heap, outlines: Sequence[Table], field: int, path: tuple[int, ...] = ()
-    ) -> None:
+    def __init__(self, heap: Heap, outlines: Sequence[Table], field: int, *path: int) -> None:
         parts = heap.parts
 
         def answer(describe: Table, node: Node) -> int:
@@ -81,9 +73,7 @@ class _Place:
         self.whole: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, int))
         self.outline: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, outlines[len(path)]))
         self.unchanged = _Patched(path, ())
-        self.child: Callable[[int], _Place] = cache(
-            lambda index: _Place(heap, outlines, field, (*path, index))
-        )
+        self.child: Callable[[int], _Place] = cache(partial(_Place, heap, outlines, field, *path))
 
 
 class _Origin:
@@ -111,8 +101,8 @@ class AttributeRecorder:
         self._outline_parts: list[tuple[Shape, tuple[_Outline, ...]]] = []
         self._outlines = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
         self._roots = cache(partial(_Place, heap, self._outlines))
-        self._origins = memoised(self._origin)
-        self._dict_orders = memoised(lambda key: heap.child_order(_CONTAINERS[dict], *key))
+        self._origins = lru_cache(_MAX_ANSWERS)(partial(_Origin, heap))
+        self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, _CONTAINERS[dict]))
         self.instance: PyObject = None
         """The lazy instance of the recorded run.  Whoever sets it must call `stop`."""
         self.opened: dict[int, Node] = {}
@@ -141,8 +131,6 @@ class AttributeRecorder:
         for key in [*self._ghosts]:
             self._fill(key)
         self.stop()
-
-    # Outlines
 
     def has_ghosts(self, node: Node) -> bool:
         """Return whether a field with this value is recorded by attribute."""
@@ -188,10 +176,6 @@ class AttributeRecorder:
             self._outline_ids[shape, items] = -len(self._outline_parts)
         return self._outline_ids[shape, items]
 
-    def _origin(self, key: tuple[_Place, _Outline, int]) -> _Origin:
-        place, outline, mask = key
-        return _Origin(self._heap, place, mask, *self._outline_parts[~outline])
-
     # Thawing
 
     def open(self, field: int, node: Node, mask: int) -> PyObject:
@@ -227,7 +211,7 @@ class AttributeRecorder:
 
     def _thaw(self, place: _Place, outline: _Outline, mask: int) -> PyObject:
         """Return a ghost, or a container that has some."""
-        origin = self._origins((place, outline, mask))
+        origin = self._origins(place, mask, *self._outline_parts[~outline])
         cls = origin.shape.cls
         if origin.attributes:
             if cls not in self._hooked:
@@ -273,14 +257,12 @@ class AttributeRecorder:
         return template is place.unchanged or template == self._answers.get(place)
 
     def _template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
-        heap, ghost = self._heap, self._ghosts.get(id(obj))
-        if ghost is None:
-            cls = type(obj)
-            is_container = cls is dict or cls is list or (cls is deque and obj.maxlen is None)
-            if is_container and depth < _MAX_DEPTH and self._may_hold_ghosts(obj):
-                return self._container_template(obj, field, depth, mask)
+        heap = self._heap
+        if id(obj) in self._containers and depth < _MAX_DEPTH:
+            return self._container_template(obj, field, depth, mask)
+        if id(obj) not in self._ghosts:
             return heap.freeze(obj, mask)
-        origin, attributes, _ = ghost
+        origin, attributes, _ = self._ghosts[id(obj)]
         place = origin.place
         # Under another mask its dicts have other nodes; further down it may be nested too deeply.
         is_movable = place.field == field and origin.mask == mask and depth <= len(place.path)
@@ -296,16 +278,12 @@ class AttributeRecorder:
                     patches.append((child.path[-1], new))
         return _Patched(place.path, tuple(patches)) if patches else place.unchanged
 
-    def _may_hold_ghosts(self, container: PyObject) -> bool:
-        """Return whether a template is worth trying.  A wrong `False` only costs hits."""
-        items = container.values() if type(container) is dict else container
-        is_thawed = id(container) in self._containers
-        return is_thawed or not self._ghosts.keys().isdisjoint(map(id, items))
-
     def _container_template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
         heap, start, is_dict = self._heap, len(self._heap.visited), type(obj) is dict
         keys = [heap.freeze(key, mask >> 1) for key in obj] if is_dict else []
-        if not all(map(heap.immutable.__contains__, keys)):
+        origin, _ = self._containers[id(obj)]
+        place, old = origin.place, origin.items
+        if place.field != field or not all(map(heap.immutable.__contains__, keys)):
             del heap.visited[start:]  # or the keys would seem to be shared
             return heap.freeze(obj, mask)
         heap.visited.append(id(obj))
@@ -314,35 +292,24 @@ class AttributeRecorder:
         if is_dict and not mask & 1:
             # The keys decide the order.  The heap also looks for ties among the constant values.
             nodes = (*[item if type(item) is int else ABSENT for item in items],)
-            items = [*map(items.__getitem__, self._dict_orders((nodes, mask)))]
-        origin, _ = self._containers.get(id(obj), (None, None))
-        if origin is None or origin.place.field != field or len(origin.items) != len(items):
-            return _Built(_CONTAINERS[type(obj)], tuple(items))
-        place = origin.place
-        patches = [
-            (index, item)
-            for index, item in enumerate(items)
-            if item != origin.items[index] and not self._is_same(place.child(index), item)
-        ]
-        return _Patched(place.path, tuple(patches)) if patches else place.unchanged
+            items = [*map(items.__getitem__, self._dict_orders(nodes, mask))]
+        patches = tuple(
+            (n, item)
+            for n, item in enumerate(items)
+            if n >= len(old) or not (item == old[n] or self._is_same(place.child(n), item))
+        )
+        is_changed = patches or len(items) < len(old)
+        return _Patched(place.path, patches, len(items)) if is_changed else place.unchanged
 
     def apply(self, template: Template, old: Node) -> Node:
         """Return the new node of a field.  Requires: `old` agrees with the reads of the run."""
-        heap = self._heap
-        if isinstance(template, _Patched):
-            path, patches = template
-            node = old
-            for index in path:
-                node = heap.parts[node][1][index]
-            if not patches:
-                return node
-            shape, (*children,) = heap.parts[node]
-            for index, patch in patches:
-                children[index] = patch if type(patch) is int else self.apply(patch, old)
-        elif isinstance(template, _Built):
-            shape, children = template.shape, []
-            for child in template.children:
-                children.append(child if type(child) is int else self.apply(child, old))
-        else:
+        if isinstance(template, int):
             return template
-        return heap.intern_ordered(shape, tuple(children))
+        path, patches, size = template
+        node, parts = old, self._heap.parts
+        for index in path:
+            node = parts[node][1][index]
+        shape, (*children,) = parts[node]
+        for index, patch in patches:
+            children[index : index + 1] = [patch if type(patch) is int else self.apply(patch, old)]
+        return self._heap.intern_ordered(shape, tuple(children[:size]))

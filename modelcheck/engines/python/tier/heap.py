@@ -132,11 +132,11 @@ class Heap:
         self._named_tuples: dict[type, structure.Shape] = {}
         """The other immutable subclasses of `tuple`, whose items have masks of their own."""
         self._factories: dict[CodeType, FunctionType] = {}
-        self._attribute_masks: dict[structure.Shape, list[int]] = {}
         # The classes whose instances are known not to be leaves.
         self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
         self.rank = cache(self._rank)
+        self.child_masks = cache(self._child_masks)
         self._unordered: dict[Node, Hashable] = {}
         self._values: dict[Node, Value] = {ABSENT: None}
 
@@ -260,7 +260,9 @@ class Heap:
         if mask == -1 or is_done or is_a(obj, (Spec, Component)):
             return
         skipped.add(id(obj))
-        if structure.leaf_key(obj) is None:
+        if type(obj) in (list, set, deque) and all(map(self._known, map(id, obj))):
+            return
+        if type(obj) in self._compound_classes or structure.leaf_key(obj) is None:
             shape, children = self.decompose(obj)
             if is_a(obj, dict) and not (shape.is_always_ordered or mask & 1):
                 for key in [*reversed(obj)]:
@@ -302,20 +304,16 @@ class Heap:
         is_record = (shape.base is object or shape.base is tuple) and len(children) > 0
         return shape.is_frozen and not (is_record and self._compares_identities)
 
-    def child_masks(self, shape: structure.Shape, count: int, mask: int) -> list[int]:
+    def _child_masks(self, shape: structure.Shape, count: int, mask: int) -> list[int]:
         """Return the order masks of an object's `count` children.
 
         Each inherits `mask >> 1`, to which an attribute adds the mask of its name.  Within a
         function, or a mapping whose own methods may read the order, every order is kept.
         """
         inner = -1 if shape.base is FunctionType or shape.is_always_ordered else mask >> 1
-        if shape not in self._attribute_masks:
-            # The items of a named tuple are attributes too.
-            names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
-            self._attribute_masks[shape] = [
-                self._order_mask(shape.cls, name) for name in (*names, *shape.names)
-            ]
-        masks = [inner | own for own in self._attribute_masks[shape]]
+        # The items of a named tuple are attributes too.
+        names = getattr(shape.cls, "_fields", ()) if shape.base is tuple else ()
+        masks = [inner | self._order_mask(shape.cls, name) for name in (*names, *shape.names)]
         return [inner] * (count - len(masks)) + masks
 
     def child_order(
@@ -403,6 +401,8 @@ class Heap:
         thawers = [*map(self.thawers.__getitem__, children)]
         if cls is list:
             return lambda: [*map(call, thawers)]
+        if shape.base is object:
+            return partial(_thaw_object, cls, [*zip(shape.names, thawers, strict=True)])
         half = len(children) // 2
         if cls is dict and self._immutable_nodes.issuperset(children[:half]):
             keys = map(self.immutable.__getitem__, children[:half])
@@ -481,9 +481,15 @@ class Heap:
         return self._values[node]
 
 
-def _thaw_dict(
-    pairs: list[tuple[PyObject, Callable[[], PyObject]]],
-) -> dict[PyObject, PyObject]:
+def _thaw_object(cls: type, pairs: list[tuple[str, Callable[[], PyObject]]]) -> PyObject:
+    obj: PyObject = object.__new__(cls)
+    set_attribute = setattr if cls.__setattr__ is object.__setattr__ else object.__setattr__
+    for name, thaw in pairs:
+        set_attribute(obj, name, thaw())
+    return obj
+
+
+def _thaw_dict(pairs: list[tuple[PyObject, Callable[[], PyObject]]]) -> dict[PyObject, PyObject]:
     result: dict[PyObject, PyObject] = {}
     for key, thaw in pairs:  # a comprehension would cost a frame
         result[key] = thaw()

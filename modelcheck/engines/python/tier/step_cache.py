@@ -1,6 +1,6 @@
 """Compute the transitions of a state from memoised runs.
 
-Runs are memoised by the fields and entries that they read (`bindings.py`, `views.py`).  On a hit,
+Runs are memoised by what they read (`bindings.py`, `views.py`, `attributes.py`).  On a hit,
 the recorded writes and edits are applied to the state's nodes, and no spec code runs.
 """
 
