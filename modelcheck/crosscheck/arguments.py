@@ -29,6 +29,7 @@ from modelcheck.lang.sorts import Sort
 _MAX_RANGE: Final = 1 << 12
 _MAX_LISTED: Final = 1 << 20
 """With more combinations than this, the language takes even finite parameters from their guards."""
+_MAX_CONSTANTS: Final = 256
 
 
 class _Domain(NamedTuple):
@@ -60,6 +61,7 @@ class ArgumentGuesser:
     def __init__(self, random: Random) -> None:
         self._random = random
         self._domains: dict[str, list[_Domain]] = {}
+        self._constants: dict[frozenset[str], list[plain.Plain]] = {}
         self._seen: defaultdict[tuple[str | None, int], dict[plain.Plain, None]] = defaultdict(dict)
 
     def remember(self, move: Move) -> None:
@@ -96,7 +98,8 @@ class ArgumentGuesser:
         classes = {*domain.classes}
         if domain is _UNANNOTATED:
             classes = {_class_name(value) for value in seen} or {"int", "str"}
-        found = _values_in_sight(live, name, classes) if classes else set()
+        constants = self._sample_constants(live, frozenset(classes)) if classes else []
+        found = _values_in_sight(live, name, classes, constants) if classes else set()
         if domain.shapes:
             found |= {part for part, obj in live.parts if domain.contains(obj)}
         pool = [*domain.values, *seen, *sorted(found, key=plain.format_plain)]
@@ -112,17 +115,28 @@ class ArgumentGuesser:
         rivals = {v for v in named if v.type_name not in classes}
         return [v for v in pool if v not in rivals]
 
+    def _sample_constants(self, live: LiveInstance, classes: frozenset[str]) -> list[plain.Plain]:
+        """Return the values of `classes` in the constants, or a new sample if there are many."""
+        if classes not in self._constants:
+            found = {part for part, _ in live.module.constant_parts if _class_name(part) in classes}
+            self._constants[classes] = sorted(found, key=plain.format_plain)
+        values = self._constants[classes]
+        is_large = len(values) > _MAX_CONSTANTS
+        return self._random.sample(values, _MAX_CONSTANTS) if is_large else values
 
-def _values_in_sight(live: LiveInstance, name: str, classes: set[str]) -> set[plain.Plain]:
+
+def _values_in_sight(
+    live: LiveInstance, name: str, classes: set[str], constants: list[plain.Plain]
+) -> set[plain.Plain]:
     """Return the values of `classes` in the state, the constants and the method's literals.
 
     The neighbours of each integer are included, to find a bound that is off by one.
     """
-    parts = (*live.parts, *live.module.constant_parts)
+    parts = (part for part, _ in live.parts)
     code = getattr(live.method(name), "__code__", None)
     literals: list[plain.PyObject] = [*map(plain.Reader().read, _literals(code) if code else ())]
     literals += [item for literal in literals if is_a(literal, tuple) for item in literal]
-    found = {v for v in (*literals, *(part for part, _ in parts)) if _class_name(v) in classes}
+    found = {v for v in (*literals, *parts, *constants) if _class_name(v) in classes}
     if "int" in classes:
         numbers = [0, 2, *(value for value in found if type(value) is int)]
         found |= {number + offset for number in numbers for offset in (-1, 0, 1)}

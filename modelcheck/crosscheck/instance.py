@@ -122,6 +122,14 @@ class LiveModule:
         self._picks: dict[object, dict[Pick, int]] = {}
 
     @cached_property
+    def constant_objects(self) -> dict[values.Plain, dict[int, values.PyObject]]:
+        """The objects of `constant_parts`, by value and then by `id`."""
+        objects: dict[values.Plain, dict[int, values.PyObject]] = {}
+        for value, obj in self.constant_parts:
+            objects.setdefault(value, {})[id(obj)] = obj
+        return objects
+
+    @cached_property
     def constant_parts(self) -> list[tuple[values.Plain, values.PyObject]]:
         """Every object within the modules' constants, with its value."""
         reader = values.Reader()
@@ -334,8 +342,8 @@ class LiveInstance:
             return self.build(value)
         if self._call is None:
             raise Undecidable
-        parts = (*self.parts, *self.module.constant_parts)
-        objects = {id(obj): obj for part, obj in parts if part == value}
+        objects = {id(obj): obj for part, obj in self.parts if part == value}
+        objects |= self.module.constant_objects.get(value, {})
         self._call.is_guess = True
         return self.choose([*objects.values(), self.build(value)])
 

@@ -12,6 +12,7 @@ from textwrap import dedent, indent
 import pytest
 
 from modelcheck.commands.check.command import check
+from modelcheck.crosscheck.instance import LiveModule
 from modelcheck.crosscheck.lockstep import CrossChecker
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.limits import TimeLimitExceeded
@@ -317,3 +318,30 @@ def test_a_long_search_earns_a_larger_sample_if_its_states_are_wide(run, monkeyp
         return outcome.result.cross_check.steps
 
     assert 20 < steps(bits=1) < steps(bits=60)
+
+
+@pytest.mark.parametrize(("parameter", "member"), [("int", "{}"), ("tuple[int]", "({},)")])
+def test_the_constants_are_not_scanned_for_each_argument(tmp_path, monkeypatch, parameter, member):
+    scans = []
+
+    class Parts(list):
+        def __iter__(self):
+            scans.append(len(self))
+            return super().__iter__()
+
+    parts = LiveModule.constant_parts.func
+    monkeypatch.setattr(LiveModule, "constant_parts", property(lambda self: Parts(parts(self))))
+    body = f"""
+    pad: float = 0.5
+    todo: set = {{{member.format("n")} for n in range(3)}}
+
+    @action
+    def take(self, item: {parameter}):
+        require(item in self.todo)
+        self.todo.remove(item)
+    """
+    path = tmp_path / "s.py"
+    path.write_text(HEADER.replace("class Round", "TABLE = [*range(999)]  # ") + body)
+    (outcome,) = check(CheckRequest(str(path)))
+    assert outcome.exit_code == 0
+    assert 1 <= len(scans) <= 2
