@@ -178,17 +178,27 @@ def find_constant_tables(trees: Sequence[ast.Module], effects: EffectAnalysis) -
     """Return the names of the dicts, lists and sets that are only read; their items may change."""
     shadowed = effects.rebound | effects.functions.keys() | effects.classes
     assignments = named_assignments(node for tree in trees for node in tree.body)
-    tables = [target for _, target, value in assignments if isinstance(value, _DISPLAYS)]
+    tables = [target for _, target, value in assignments if _is_new_container(value, shadowed)]
     allowed: set[ast.AST] = {*tables}
     for node in effects.nodes:
         match node:
-            case ast.Subscript(table, _, ast.Load()) | ast.Call(ast.Attribute(table, "get")):
+            case ast.Subscript(table, _, ast.Load()):
+                allowed.add(table)
+            case ast.Call(ast.Attribute(table, "get" | "keys" | "values" | "items" | "index")):
                 allowed.add(table)
             case _:
                 allowed.update(_read_operands(node, shadowed))
     others = _other_uses(effects, allowed)
     names = {table.id for table in tables} if others.isdisjoint(_REFLECTION) else set[str]()
     return frozenset(names - others)
+
+
+def _is_new_container(value: ast.expr | None, shadowed: set[str]) -> bool:
+    match value:
+        case ast.Call(ast.Name("dict" | "list" | "set" | "sorted" as name)):
+            return name not in shadowed
+        case _:
+            return isinstance(value, _DISPLAYS)
 
 
 def find_lookup_tables(trees: Sequence[ast.Module], effects: EffectAnalysis) -> frozenset[str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from support.python_tier import check, spec_with
+from support.python_tier import check, declared_program, spec_with
 
 from modelcheck.source.diagnostic import SpecError
 
@@ -28,3 +28,28 @@ def test_reading_a_missing_key_is_no_modification() -> None:
 def test_an_observable_default_is_a_modification(step: str, top: str) -> None:
     with pytest.raises(SpecError, match=r"EDGES|SAME"):
         check(spec_with("self.n = 0", step, top=f"{TABLE};;{top}"))
+
+
+@pytest.mark.parametrize(
+    ("table", "read"),
+    [("dict(a=1)", "sum(T.values())"), ("{1: 2}", "max(T.items())"), ("list('a')", "T.index('a')")],
+)
+def test_a_table_that_is_only_read_is_not_compared_after_each_run(table: str, read: str) -> None:
+    program = declared_program(spec_with("self.n = 0", f"self.n = {read}", top=f"T = {table}"))
+    snapshot = program.runtime.runner.instances.globals
+    (found,) = (obj for obj, name in snapshot.constants.values() if name == "T")
+    found.clear()
+    assert snapshot.changed() is None
+
+
+@pytest.mark.parametrize(
+    ("top", "step"),
+    [
+        ("T = dict(a=[])", "for row in T.values(): row.append(1)"),
+        ("T = list('ab')", "T.reverse()"),
+        ("BOX = ([],);;def sorted(box): return box[0];;T = sorted(BOX)", "BOX[0].append(1)"),
+    ],
+)
+def test_a_change_to_a_constructed_table_or_its_items_is_detected(top: str, step: str) -> None:
+    with pytest.raises(SpecError, match="`T"):
+        check(spec_with("self.n = 0", step, top=top))
