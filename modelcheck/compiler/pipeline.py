@@ -93,28 +93,38 @@ def lower(
     field_types: Mapping[str, Type] | None = None,
     compiles_class_features: bool = True,
     extensions: Extensions = Extensions.NONE,
+    skips_levels: bool = True,
 ) -> LoadedSpec:
     """Lower the spec class `name` of a loaded file to typed IR, without running any method.
 
     With `is_refined`, the class is another spec's abstract spec, and its own refinements are
     skipped.  `field_types` replaces the declared types of some fields.  The attempts start with
-    `extensions`.
+    `extensions`.  With `skips_levels`, an unsupported construct leads straight to the last level,
+    whose errors are reported.  If that does not confirm the limit, all levels are tried after all.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    attempts: list[tuple[SpecError, SpecError]] = []
-    plain_attempts = attempts
+    attempts = plain_attempts = list[tuple[SpecError, SpecError]]()
     shapes: DictShapes | None = find_dict_shapes(loaded)
     compiles_undeclared, wanted, useless = True, set[Extensions](), set[Extensions]()
     checked: list[Extensions] = []
     has_class_features = False
+    limit: Diagnostic | None = None
+    retry = partial(lower, loaded, name, is_refined=is_refined, field_types=field_types)
+    retry = partial(retry, compiles_class_features=compiles_class_features, extensions=extensions)
     while shapes is not None:
         inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
         inference.extensions = extensions
         inference.compiles_class_features = compiles_class_features
+        inference.skips_levels = skips_levels and extensions < max(Extensions)
         try:
-            return _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
+            spec = _lower_to_fixpoint(loaded, name, inference, field_types, is_refined=is_refined)
         except SpecError as error:
             is_rejected = any(diagnostic.rejects for diagnostic in error.diagnostics)
+            if limit and (is_rejected or limit not in error.diagnostics):
+                return retry(skips_levels=False)
+            if not limit and (limit := inference.permanent_limit(error)):
+                shapes, extensions, attempts = find_dict_shapes(loaded), max(Extensions), []
+                continue
             if is_rejected and compiles_undeclared and inference.has_undeclared_components:
                 compiles_undeclared = False  # the Python tier has fewer rules for components
                 continue
@@ -123,6 +133,8 @@ def lower(
                 checked.append(extensions)
             if any(diagnostic in inference.user_tries for diagnostic in error.diagnostics):
                 useless = {level for level in Extensions if level < Extensions.OBJECTS}
+        else:
+            return retry(skips_levels=False) if limit else spec
         has_class_features |= inference.has_class_features
         shapes = shapes.next_attempt(inference.record_fields)
         wanted = {level for level in wanted | inference.wanted_extensions if level > extensions}
@@ -130,11 +142,7 @@ def lower(
         if shapes is None and wanted:
             shapes, extensions = find_dict_shapes(loaded), min(wanted)
             attempts = []
-    if _mistakes(attempts) - _mistakes(plain_attempts):
-        attempts = plain_attempts  # the extensions must not reject a spec that CPython can run
-    if not any(diagnostic.rejects for diagnostic in attempts[0][0].diagnostics):
-        attempts.reverse()  # on a tie, report what remains once dicts are records
-    best, cause = min(attempts, key=lambda attempt: len(attempt[0].diagnostics))
+    best, cause = _best_attempt(attempts, plain_attempts)
     if isinstance(cause, _PartlyLoweredError) and not any(x.rejects for x in best.diagnostics):
         raise SpecError(*without_unknown_types(best.diagnostics), *cause.later())
     if compiles_class_features and has_class_features and _mistakes([(best, cause)]):
@@ -147,6 +155,16 @@ def lower(
         best = StaticCheckError(*best.diagnostics)
         best.extensions = checked[0]
     raise best
+
+
+def _best_attempt(
+    attempts: list[tuple[SpecError, SpecError]], plain_attempts: list[tuple[SpecError, SpecError]]
+) -> tuple[SpecError, SpecError]:
+    if _mistakes(attempts) - _mistakes(plain_attempts):
+        attempts = plain_attempts  # the extensions must not reject a spec that CPython can run
+    if not any(diagnostic.rejects for diagnostic in attempts[0][0].diagnostics):
+        attempts.reverse()  # on a tie, report what remains once dicts are records
+    return min(attempts, key=lambda attempt: len(attempt[0].diagnostics))
 
 
 def _mistakes(attempts: Iterable[tuple[SpecError, SpecError]]) -> set[tuple[str, Span]]:
@@ -183,8 +201,8 @@ def _lower_to_fixpoint(
         # A round that has inferred something new is repeated, whether or not it has failed.
         try:
             result = _lower_once(name, context, is_refined=is_refined)
-        except SpecError:
-            if inference.finish_round():
+        except SpecError as error:
+            if inference.permanent_limit(error) or inference.finish_round():
                 raise
         else:
             if inference.finish_round():

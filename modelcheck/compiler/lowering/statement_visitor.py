@@ -63,6 +63,10 @@ _UNSUPPORTED_STATEMENTS: Final[dict[type[ast.stmt], type[Diagnostic]]] = {
     ast.Import: expressions.ImportInBody,
     ast.ImportFrom: expressions.ImportInBody,
 }
+_UNSUPPORTED_CONSTRUCTS: Final = (
+    *(expressions.WithStatement, expressions.ImportInBody, expressions.UnsupportedLiteral),
+    *(expressions.UnsupportedBuiltin, expressions.UnsupportedCall, expressions.UnsupportedConstant),
+)
 
 
 def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
@@ -73,8 +77,8 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
     """
     statements: list[Stmt] = []
     is_reachable = True
-    exits_iteration = False
-    nodes = with_joined_handlers(nodes, scope)
+    exits_iteration = is_refused = False
+    nodes, inference = with_joined_handlers(nodes, scope), scope.context.inference
     for index, node in enumerate(nodes):
         if not is_reachable:
             if isinstance(node, ast.Raise | ast.Assert) and isinstance(nodes[index - 1], ast.Match):
@@ -85,6 +89,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
                 scope.report(expressions.UnreachableStatement(message, span=scope.span(node)))
             break
         exits_iteration = isinstance(node, ast.Break | ast.Continue)
+        refusals = inference.refusals
         try:
             lowered, falls_through = lower_statement(node, scope)
         except LoweringError as error:
@@ -93,6 +98,9 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             with suppress(LoweringError):
                 lowered, falls_through = lower_dispatch(node, nodes[index + 1 :], scope)
                 return (*statements, *lowered), falls_through
+            is_refused |= inference.refusals > refusals  # Later errors may follow from this one.
+            if isinstance(error.diagnostic, _UNSUPPORTED_CONSTRUCTS) and not is_refused:
+                inference.unsupported.append(error.diagnostic)
             scope.context.report_error(error)
             visit_failed = scope.context.visitors.recover or observe_skipped_blocks
             visit_failed(node, scope)

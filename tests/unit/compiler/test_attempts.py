@@ -7,7 +7,7 @@ import pytest
 
 from modelcheck.compiler import pipeline, tiers
 from modelcheck.compiler.accelerator import compile_accelerator
-from modelcheck.compiler.lowering.core.inference import Inference
+from modelcheck.compiler.lowering.core.inference import Extensions, Inference
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.spec_loading import Target
@@ -15,6 +15,7 @@ from modelcheck.runner.spec_runner import SpecContext, SpecRun
 from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.interpreter.environment import HeldReference, Misspeculation
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.diagnostic import SpecError
 
 SPEC = """
 from modelcheck import Spec, action, invariant
@@ -108,3 +109,52 @@ class S(Spec):
     monkeypatch.setattr(pipeline, "LoweringContext", rounds := Mock(wraps=pipeline.LoweringContext))
     pipeline.lower(load_spec_file(Path("spec.py"), {}, text=text), "S")
     assert rounds.call_args.args[-1].extensions.name == "CHECKS"
+
+
+def errors_of(text: str, **options) -> tuple:
+    with pytest.raises(SpecError) as raised:
+        pipeline.lower(load_spec_file(Path("spec.py"), {}, text=text), "Cache", **options)
+    return raised.value.diagnostics
+
+
+def with_action(*statements: str) -> str:
+    body = "".join(f"        {statement}\n" for statement in statements)
+    return f"{SPEC}\n    @action\n    def other(self):\n{body}"
+
+
+@pytest.mark.parametrize("statement", ["import json", "with memoryview(b''): pass", "hash(1)"])
+def test_an_unsupported_construct_leads_to_the_last_level_and_the_same_errors(
+    statement: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    expected = errors_of(with_action(statement), skips_levels=False)
+    levels: list[Extensions] = []
+    context = pipeline.LoweringContext
+
+    def record(*arguments):
+        levels.append(arguments[-1].extensions)
+        return context(*arguments)
+
+    monkeypatch.setattr(pipeline, "LoweringContext", record)
+    assert errors_of(with_action(statement)) == expected
+    assert {*levels[1:]} == {max(Extensions)}
+
+
+def test_a_mistake_beside_an_unsupported_construct_is_still_reported() -> None:
+    text = with_action("import json", "self.text = missing")
+    assert any(error.rejects for error in errors_of(text))
+    assert errors_of(text) == errors_of(text, skips_levels=False)
+
+
+@pytest.mark.parametrize("key", ["0", "next(iter(self.entries))"], ids=["compiles", "fails"])
+def test_a_limit_that_the_last_level_lacks_skips_no_level(
+    key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def guess(inference: Inference, error: SpecError):
+        return error.diagnostics[0] if inference.skips_levels else None
+
+    monkeypatch.setattr(Inference, "permanent_limit", guess)
+    monkeypatch.setattr(pipeline, "LoweringContext", rounds := Mock(wraps=pipeline.LoweringContext))
+    text = SPEC.replace("next(iter(self.entries))", key)
+    spec = select_tier(load_spec_file(Path("spec.py"), {}, text=text), "Cache")
+    assert bool(spec.reasons) == (key != "0")
+    assert rounds.call_args.args[-1].extensions is Extensions.OBJECTS

@@ -255,6 +255,11 @@ class Inference:
     wanted_extensions: set[Extensions] = field(default_factory=set[Extensions])
     user_tries: list[Diagnostic] = field(default_factory=list[Diagnostic])
     """The errors for `try` statements that no level below `OBJECTS` lowers, whatever the types."""
+    skips_levels: bool = False
+    refusals: int = 0
+    """How often lowering has asked for extensions that this attempt lacks."""
+    unsupported: list[Diagnostic] = field(default_factory=list[Diagnostic])
+    """The errors for unsupported constructs, in statements that met no such refusal."""
     is_speculative: bool = False
     """Whether the code presumes something that CPython does not; see `runner.speculation`."""
     unsettled: Diagnostic | None = None
@@ -277,7 +282,17 @@ class Inference:
     def needs_extensions(self, level: Extensions = Extensions.CHECKS) -> bool:
         """Record that these extensions may help; return whether this attempt uses them."""
         self.wanted_extensions.add(level)
+        if self.extensions < level:
+            self.refusals += 1
         return self.extensions >= level
+
+    def permanent_limit(self, error: SpecError) -> Diagnostic | None:
+        """Return a part of `error` that no level should remove, if the last level may come next."""
+        # From `OBJECTS` on, a level that wants no other behaves like the last.
+        ends_high = any(level >= Extensions.OBJECTS for level in self.wanted_extensions)
+        if not (self.skips_levels and ends_high) or self.has_undeclared_components:
+            return None
+        return next((limit for limit in self.unsupported if limit in error.diagnostics), None)
 
     def needs_class_features(self) -> bool:
         """Record that a class is more than a record; return whether this attempt compiles it."""
