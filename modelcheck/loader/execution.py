@@ -39,7 +39,12 @@ from modelcheck.loader.parameter_overrides import (
 )
 from modelcheck.loader.syntax import language_imports, parameters, parser
 from modelcheck.loader.syntax.canonical_iteration import CANONICAL_ITERATION, Instrumentation
-from modelcheck.loader.syntax.parsed_module import cached_ast, cached_code, parse_expanded
+from modelcheck.loader.syntax.parsed_module import (
+    cached_ast,
+    cached_code,
+    parse_expanded,
+    reads_user_modules,
+)
 from modelcheck.loader.user_modules import component_path, is_component_module
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
@@ -115,6 +120,7 @@ class ModuleRunner:
 
     path: Path
     source: SourceFile
+    tree: ast.Module
     declarations: parameters.Declarations
     has_overrides: bool
     module_overrides: import_hooks.ParameterOverrides = field(
@@ -176,10 +182,11 @@ class ModuleRunner:
 
     def _compile(self, values: Mapping[str, parameters.LiteralValue] | None) -> CodeType:
         rewrite, expands = self.instrumentation.rewrite, self.instrumentation.expands
-        if values is None:
+        if values is None and not reads_user_modules(self.source):
             return cached_code(self.source, str(self.path), rewrite, expands=expands)
-        tree = parse_expanded(self.source) if expands else parser.parse(self.source)
-        tree = parameters.substitute_parameters(tree, self.source, values)
+        tree = parse_expanded(self.source, self.tree) if expands else parser.parse(self.source)
+        if values is not None:
+            tree = parameters.substitute_parameters(tree, self.source, values)
         return parser.compile_tree(rewrite(tree), str(self.path), self.source)
 
     def _to_load_error(self, error: BaseException, limit_s: float) -> SpecError | ConfigError:

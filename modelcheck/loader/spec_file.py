@@ -277,7 +277,7 @@ def load_spec_file(
     tree, declarations, refined = parsed.tree, parsed.declarations, parsed.refined
     parameters, settings = split_history_settings(parameters)
     runner = ModuleRunner(
-        path.resolve(), source, declarations, bool(parameters), history_settings=settings
+        path.resolve(), source, tree, declarations, bool(parameters), history_settings=settings
     )
     all_declarations, names = declarations, {parameter: parameter for parameter in parameters}
     first: _InitialImport | None = None

@@ -91,7 +91,7 @@ def cached_by_source(
 
     @wraps(function)
     def call(source: SourceFile, /, *arguments: _P.args, **keywords: _P.kwargs) -> _R:
-        return (function if _reads_user_modules(source) else cached)(source, *arguments, **keywords)
+        return (function if reads_user_modules(source) else cached)(source, *arguments, **keywords)
 
     return call
 
@@ -125,13 +125,13 @@ def cached_ast(source: SourceFile) -> ast.Module:
     return with_processes_expanded(parse(source), source)
 
 
-def parse_expanded(source: SourceFile) -> ast.Module:
-    """Return a tree like `cached_ast` that may be modified."""
-    if _reads_user_modules(source) or not _DEFINES_PROCESS.search(source.text):
+def parse_expanded(source: SourceFile, shared: ast.Module | None = None) -> ast.Module:
+    """Return a tree like `cached_ast` that may be modified; `shared` is its result, if known."""
+    if not _DEFINES_PROCESS.search(source.text):
         return with_processes_expanded(parse(source), source)
     from modelcheck.loader.syntax.processes.templates import clone
 
-    return clone(cached_ast(source))  # much quicker than a second expansion
+    return clone(shared or cached_ast(source))  # much quicker than a second expansion
 
 
 def running_tree(path: str) -> ast.Module:
@@ -148,7 +148,7 @@ def _tree_or_empty(source: SourceFile) -> ast.Module:
 
 def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
     """Expand the processes of `tree` in place; the pass is imported only if it may find any."""
-    if not (_DEFINES_PROCESS.search(source.text) or _reads_user_modules(source)):
+    if not (_DEFINES_PROCESS.search(source.text) or reads_user_modules(source)):
         return tree
     from modelcheck.loader.syntax.processes.expansion import expand_processes
 
@@ -157,7 +157,7 @@ def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
 
 
 @lru_cache(maxsize=3 * CACHED_MODULES)
-def _reads_user_modules(source: SourceFile) -> bool:
+def reads_user_modules(source: SourceFile) -> bool:
     """Return whether a module may inline imported code into a process, or inherit one."""
     modules = (
         x for match in _IMPORTS.finditer(source.text) for x in str(match[1] or match[2]).split(",")
