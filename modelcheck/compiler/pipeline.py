@@ -103,14 +103,20 @@ def lower(
     whose errors are reported.  If that does not confirm the limit, all levels are tried after all.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
-    attempts = plain_attempts = list[tuple[SpecError, SpecError]]()
+    attempts: list[tuple[SpecError, SpecError]] = []
+    plain_attempts = attempts
     shapes: DictShapes | None = find_dict_shapes(loaded)
     compiles_undeclared, wanted, useless = True, set[Extensions](), set[Extensions]()
     checked: list[Extensions] = []
     has_class_features = False
     limit: Diagnostic | None = None
-    retry = partial(lower, loaded, name, is_refined=is_refined, field_types=field_types)
-    retry = partial(retry, compiles_class_features=compiles_class_features, extensions=extensions)
+    retry = partial(
+        lower,
+        is_refined=is_refined,
+        field_types=field_types,
+        compiles_class_features=compiles_class_features,
+        extensions=extensions,
+    )
     while shapes is not None:
         inference = Inference(shapes=shapes, compiles_undeclared_components=compiles_undeclared)
         inference.extensions = extensions
@@ -121,7 +127,7 @@ def lower(
         except SpecError as error:
             is_rejected = any(diagnostic.rejects for diagnostic in error.diagnostics)
             if limit and (is_rejected or limit not in error.diagnostics):
-                return retry(skips_levels=False)
+                return retry(loaded, name, skips_levels=False)
             if not limit and (limit := inference.permanent_limit(error)):
                 shapes, extensions, attempts = find_dict_shapes(loaded), max(Extensions), []
                 continue
@@ -134,7 +140,7 @@ def lower(
             if any(diagnostic in inference.user_tries for diagnostic in error.diagnostics):
                 useless = {level for level in Extensions if level < Extensions.OBJECTS}
         else:
-            return retry(skips_levels=False) if limit else spec
+            return retry(loaded, name, skips_levels=False) if limit else spec
         has_class_features |= inference.has_class_features
         shapes = shapes.next_attempt(inference.record_fields)
         wanted = {level for level in wanted | inference.wanted_extensions if level > extensions}
