@@ -107,8 +107,7 @@ def lower(
     plain_attempts = attempts
     shapes: DictShapes | None = find_dict_shapes(loaded)
     compiles_undeclared, wanted, useless = True, set[Extensions](), set[Extensions]()
-    checked: list[Extensions] = []
-    has_class_features = False
+    checked, has_class_features = list[Extensions](), False
     limit: Diagnostic | None = None
     retry = partial(
         lower,
@@ -129,7 +128,8 @@ def lower(
             if limit and (is_rejected or limit not in error.diagnostics):
                 return retry(loaded, name, skips_levels=False)
             if not limit and (limit := inference.permanent_limit(error)):
-                shapes, extensions, attempts = find_dict_shapes(loaded), max(Extensions), []
+                shapes, extensions = find_dict_shapes(loaded), max(Extensions)
+                attempts = []
                 continue
             if is_rejected and compiles_undeclared and inference.has_undeclared_components:
                 compiles_undeclared = False  # the Python tier has fewer rules for components
