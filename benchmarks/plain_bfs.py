@@ -6,7 +6,8 @@ constraints, keeps no traces, and lets exceptions escape.  Arguments must be imm
 that differ only in which objects are shared count as one.
 
 The front end supplies what that user would write by hand: processes as actions, the domains of
-parameters, and which dicts have an order that matters.  The spec's code is not instrumented.
+parameters, the guards to test before copying, and which dicts have an order that matters.  The
+spec's code is not instrumented.
 """
 
 from __future__ import annotations
@@ -20,20 +21,23 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields, replace
 from enum import Enum
-from functools import cache
+from functools import cache, partial
 from math import inf
 from operator import attrgetter
 from pathlib import Path
 from types import FunctionType, NoneType, SimpleNamespace
-from typing import Final
+from typing import Final, TypeAlias
 from unittest.mock import patch
 
+from modelcheck.compiler.argument_sources import action_guards
+from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.python_tier.declare import _Declarer
 from modelcheck.host.resources import tune_runtime
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.lang import Disabled
 from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.processes import processes_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.spec_file import find_spec_classes, load_spec_file
 from modelcheck.loader.syntax.canonical_iteration import Instrumentation
@@ -41,6 +45,9 @@ from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.description import MethodDescription, SpecDescription
 from modelcheck.runtime.structure import PyObject
+
+Guards: TypeAlias = list[Callable[..., object]]
+"""The leading guards of an action that have no side effects, and so need no copy."""
 
 _SCALARS: Final = frozenset({int, str, bool, NoneType, float, bytes})
 
@@ -120,10 +127,18 @@ def holds(claim: MethodDescription, state: PyObject) -> bool:
     return True
 
 
+def _may_be_enabled(guards: Guards, state: PyObject, arguments: tuple[PyObject, ...]) -> bool:
+    try:
+        return all(guard(state, *arguments) for guard in guards)
+    except Exception:  # noqa: BLE001  # It may rely on an earlier guard that is not listed.
+        return True
+
+
 class Stepper:
     """Runs a method once for each sequence of results of `oneof`."""
 
-    def __init__(self) -> None:
+    def __init__(self, guards: Mapping[str, Guards]) -> None:
+        self._guards = guards
         self._pending: list[list[int]] = []
         self._script: list[int] = []
         self._position = 0
@@ -142,7 +157,10 @@ class Stepper:
         """Yield the state after each enabled run of `methods`."""
         state = pickle.loads(pickled)  # noqa: S301  # our own bytes
         for method in methods:
+            guards = self._guards.get(method.name, [])
             for arguments in bindings(method, state):
+                if not _may_be_enabled(guards, state, arguments):
+                    continue
                 self._pending = [[]]
                 while self._pending:
                     self._script, self._position = self._pending.pop(), 0
@@ -159,6 +177,7 @@ class Model:
     """A loaded spec, with the claims that the search checks."""
 
     spec: SpecDescription
+    guards: Mapping[str, Guards]
     invariants: list[MethodDescription]
     constraints: list[MethodDescription]
 
@@ -190,6 +209,19 @@ def _search(model: Model, stepper: Stepper, max_states: float, timeout_s: float)
     return outcome
 
 
+def _is_at(process: str, frames: set[type], state: PyObject, *identifier: object) -> bool:
+    frame = getattr(state, process)
+    return type(frame[identifier[0]] if identifier else frame) in frames
+
+
+def _guards(loaded: LoadedSpec, action: str) -> Guards:
+    guards: Guards = []
+    for process in processes_of(loaded.spec_class):
+        if frames := {place.frame for place in process.locations if place.action == action}:
+            guards.append(partial(_is_at, process.name, frames))
+    return [*guards, *action_guards(loaded, action).tests]
+
+
 def load(target: str) -> Model:
     """Load `path.py::Class` as the Python tier does, but without its instrumentation."""
     path, _, name = target.rpartition("::")
@@ -208,7 +240,8 @@ def load(target: str) -> Model:
     def claims(kind: ClaimKind) -> list[MethodDescription]:
         return [spec.methods[claim.name] for claim in loaded.module.claims if claim.kind is kind]
 
-    return Model(spec, claims(ClaimKind.INVARIANT), claims(ClaimKind.CONSTRAINT))
+    guards = {action.name: _guards(loaded, action.name) for action in spec.actions}
+    return Model(spec, guards, claims(ClaimKind.INVARIANT), claims(ClaimKind.CONSTRAINT))
 
 
 def search(target: str, max_states: float = inf, timeout_s: float = inf) -> Outcome:
@@ -216,7 +249,7 @@ def search(target: str, max_states: float = inf, timeout_s: float = inf) -> Outc
     model = load(target)
     # `pickle` finds classes in `sys.modules`, where the loader leaves nothing.
     modules = {names["__name__"]: SimpleNamespace(**names) for names in model.spec.namespaces}
-    stepper: PyObject = Stepper()
+    stepper: PyObject = Stepper(model.guards)
     token = current_run.set(stepper)
     try:
         with patch.dict(sys.modules, modules):

@@ -83,7 +83,7 @@ SCALED_CORPUS: Final[dict[str, dict[str, str]]] = {
     "paho": {'"close"]': '"close", *"abcd"]', "_ID = 2": "_ID = 4", "CONNECTS = 2": "CONNECTS = 4"},
     "patroni": {'"pg-2")': '"pg-2", "pg-3")', "CYCLES = 1": "CYCLES = 2"},
     "pulsar": {'2, "audit": 1': '3, "audit": 2'},
-    "pysyncobj": {'1: "b"}': '1: "b", 2: "c", 3: "a"}'},
+    "pysyncobj": {'1: "b"}': '1: "b", 2: "c", 3: "a", 4: "b"}'},
     "rabbitmq": {"MESSAGES = 4": "MESSAGES = 8", "PREFETCH = 2": "PREFETCH = 4"},
     "riak": {"UPDATES = 3": "UPDATES = 5", "FLIGHT = 1": "FLIGHT = 2"},
     "rq": {'"archive"]': '"archive", "index", "mail"]'},
