@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
+from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span
@@ -233,6 +234,8 @@ class Observations:
     """By attribute name; a missing mask is 0."""
     is_reflective: bool
     """Whether an object is used as a whole, as in `vars(self)`, which may reveal any order."""
+    slow_modes: Mapping[SlowMode, Span]
+    """Those that the source shows, each with a line that causes it."""
     compares_identities: bool
     inspecting_classes: frozenset[str]
     """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""

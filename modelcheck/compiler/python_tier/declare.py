@@ -135,7 +135,7 @@ class _Declarer:
             tuple(self.descriptions[action.name] for action in actions),
             self.descriptions,
             find_observations(
-                self.modules, [*filter(None, map(self.loaded.user_module, external))]
+                self.modules, [*filter(None, map(self.loaded.user_module, external))], self.root
             ),
             control,
             self.caches,

@@ -10,7 +10,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections import Counter, OrderedDict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Final, TypeAlias
 
@@ -30,7 +30,8 @@ from modelcheck.ir.collection_methods import Effect, Result, methods_returning, 
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
 from modelcheck.loader.syntax.traversal import walk
-from modelcheck.runtime.description import OUTPUT_PACKAGES, Observations
+from modelcheck.runtime.description import OUTPUT_PACKAGES, ObjectDescription, Observations
+from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import EXCEPTION_LINKS
 
 _ALL: Final = -1
@@ -52,6 +53,9 @@ _KNOWN_PACKAGES: Final = (
     *("attr", "attrs", "sortedcontainers", *OUTPUT_PACKAGES),
 )
 """Like the standard library, they neither compare identities nor change frozen objects."""
+_LIBRARY: Final = "modelcheck.components."
+_RAW_FUNCTIONS: Final = ("delattr", "__delattr__", "dir", "getmembers")
+_ACCESS_HOOKS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__getstate__")
 _ORDER_FREE_MODULES: Final = frozenset(
     f"modelcheck.guarantees.{name}"
     for name in ("history", "broadcast", "multicast", "byzantine", "consensus")
@@ -64,7 +68,9 @@ _HISTORY_MASKS: Final = {"processes": _ALL, "log": _ALL << 2} | dict.fromkeys(
 """What analysing them once gave, which keeps the state counts in users' manifests valid."""
 
 
-def find_observations(local: Sequence[UserModule], external: Sequence[UserModule]) -> Observations:
+def find_observations(
+    local: Sequence[UserModule], external: Sequence[UserModule], root: ObjectDescription
+) -> Observations:
     """Analyse the modules of a spec together.
 
     The order of dicts is traced only through the `local` ones; what reaches other code keeps it.
@@ -74,7 +80,8 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
     all_trees = [*trees, *(module.tree for module in external)]
     effects = EffectAnalysis([node for tree in all_trees for node in walk(tree)])
     nodes = effects.nodes
-    is_partial = _imports_unknown_code(nodes, modules)
+    imports = _unknown_imports(nodes, modules)
+    is_partial = bool(imports)
     analysis = _OrderAnalysis(trees, nodes)
     for module, tree in zip(local, trees, strict=True):
         if module.name in _ORDER_FREE_MODULES:
@@ -82,16 +89,31 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
             analysis.masks |= {(_ATTRIBUTE, name): mask for name, mask in _HISTORY_MASKS.items()}
     analysis.solve()
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
-    inspecting = source_analyses.inspecting_classes(nodes)
+    inspections = source_analyses.inspections(nodes)
+    inspecting = frozenset(inspections.values())
+    is_reflective = "" in inspecting or analysis.is_reflective()
+    escapes = analysis.escapes if is_partial else set[ast.AST]()
+    causes = {
+        SlowMode.REFLECTION: [*inspections, *_raw_uses(nodes, root, escapes)]
+        if is_reflective
+        else [],
+        SlowMode.IDENTITY: source_analyses.identity_tests(nodes, local, external),
+        SlowMode.FROZEN_WRITES: source_analyses.frozen_writes(nodes),
+        SlowMode.PACKAGE: imports,
+    }
+    slow_modes = {
+        mode: module.source.line_span(min(getattr(node, "lineno", 1) for node in own))
+        for mode, found in causes.items()
+        for module, tree in zip(modules, all_trees, strict=True)
+        if found and (own := {*found}.intersection(walk(tree)))
+    }
     return Observations(
         masks,
-        is_reflective="" in inspecting or analysis.is_reflective(),
-        compares_identities=is_partial
-        or source_analyses.compares_identities(nodes, local, external),
+        is_reflective=is_reflective,
+        slow_modes=slow_modes,
+        compares_identities=is_partial or SlowMode.IDENTITY in slow_modes,
         inspecting_classes=inspecting,
-        writes_frozen_objects=is_partial
-        or bool(inspecting)
-        or source_analyses.writes_frozen_objects(nodes),
+        writes_frozen_objects=bool(is_partial or inspecting or causes[SlowMode.FROZEN_WRITES]),
         bypasses_attribute_lookup=is_partial
         or "" in inspecting
         or any(map(source_analyses.bypasses_attribute_lookup, nodes)),
@@ -105,21 +127,42 @@ def find_observations(local: Sequence[UserModule], external: Sequence[UserModule
     )
 
 
-def _imports_unknown_code(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) -> bool:
-    """Return whether an installed package is imported, whose source is not analysed."""
+def _raw_uses(
+    nodes: Sequence[ast.AST], owner: ObjectDescription, escapes: set[ast.AST]
+) -> Iterator[ast.AST]:
+    """Yield what, besides `vars`, may tell that the spec or a component thaws fields on demand."""
+    classes = {x.__name__ for x in owner.cls.__mro__ if not x.__module__.startswith(_LIBRARY)}
+    names = {*owner.fields, *owner.hidden, *owner.components}
+    for node in nodes:
+        match node:
+            case ast.ClassDef(name=name) if name in classes:
+                yield from escapes.intersection(walk(node))
+                yield from (x for x in node.body if getattr(x, "name", "") in _ACCESS_HOOKS)
+            case ast.Attribute(attr=name, ctx=ast.Del()) if name in names or name.startswith("__"):
+                yield node
+            case _ if last_name(
+                node
+            ) in _RAW_FUNCTIONS or source_analyses.bypasses_attribute_lookup(node):
+                yield node
+    for component in owner.components.values():
+        yield from _raw_uses(nodes, component, escapes)
+
+
+def _unknown_imports(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) -> list[ast.AST]:
+    """Return the imports of installed packages, whose source is not analysed."""
     blocks = (
         node
         for node in nodes
         if isinstance(node, ast.If) and last_name(node.test) == "TYPE_CHECKING"
     )
     nodes = [*{*nodes}.difference(*(block.body for block in blocks))]
-    names = [
-        node.module or "" for node in nodes if isinstance(node, ast.ImportFrom) and not node.level
-    ]
-    names += [alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names]
+    names: dict[ast.AST, str] = {
+        x: x.module or "" for x in nodes if isinstance(x, ast.ImportFrom) and not x.level
+    }
+    names |= {x: x.name for node in nodes if isinstance(node, ast.Import) for x in node.names}
     known = {*sys.stdlib_module_names, *_KNOWN_PACKAGES}
     known.update(module.name.partition(".")[0] for module in modules)
-    return any(name.partition(".")[0] not in known for name in names)
+    return [node for node, name in names.items() if name.partition(".")[0] not in known]
 
 
 class _OrderAnalysis(EffectAnalysis):
@@ -127,6 +170,8 @@ class _OrderAnalysis(EffectAnalysis):
         super().__init__([node for tree in trees for node in walk(tree)])
         self.trees = trees
         self.masks: dict[_Variable, int] = {}
+        self.escapes: set[ast.AST] = set()
+        """The uses of `self` as a whole, which may hand it to code that is not analysed."""
         self.order_free: set[ast.AST] = set()
         self.scope: ast.AST | None = None
         self.scopes: dict[ast.FunctionDef, ast.AST] = {}
@@ -270,6 +315,8 @@ class _OrderAnalysis(EffectAnalysis):
         match node:
             case ast.Name(id=name):
                 self.add((self.scope, name), mask)
+                if mask and name == "self":
+                    self.escapes.add(node)
                 self.add((_RESULT, name), _ALL if name in self.functions else 0)
             case ast.Attribute(value=owner, attr=name):
                 self.add((_ATTRIBUTE, name), mask)

@@ -26,10 +26,10 @@ _DISPLAYS: Final = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast
 _REFLECTION: Final = frozenset({"globals", "vars", "__dict__", "__globals__", "eval", "exec"})
 
 
-def compares_identities(
+def identity_tests(
     nodes: Sequence[ast.AST], local: Sequence[UserModule], external: Sequence[UserModule]
-) -> bool:
-    """Return whether `id` is used, or `is` compares operands that may be compound objects."""
+) -> list[ast.AST]:
+    """Return the uses of `id`, and of `is` on operands that may be compound objects."""
     enums = {
         cls.name
         for cls in nodes
@@ -52,16 +52,16 @@ def compares_identities(
             case _:
                 return isinstance(node, ast.Constant) or last_name(node) == "type"
 
-    return any(
-        _uses_identity_function(node, has_id_variable=others["id"] > 0) for node in nodes
-    ) or any(
-        isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
+    calls = [x for x in nodes if _uses_identity_function(x, has_id_variable=others["id"] > 0)]
+    return calls + [
+        test
         for test in nodes
         if isinstance(test, ast.Compare)
         for a, operator, b in zip(
             (test.left, *test.comparators), test.ops, test.comparators, strict=False
         )
-    )
+        if isinstance(operator, ast.Is | ast.IsNot) and not (is_singleton(a) or is_singleton(b))
+    ]
 
 
 def _count_bindings(
@@ -104,8 +104,8 @@ def _uses_identity_function(node: ast.AST, *, has_id_variable: bool) -> bool:
 # --- Decide from the source whether a spec reads or writes the attributes of objects directly.
 
 
-def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
-    """Return the classes whose special methods use `vars` or `__dict__`; "" for other code."""
+def inspections(nodes: Sequence[ast.AST]) -> dict[ast.AST, str]:
+    """Map each use of `vars` or `__dict__` to its class if in a special method, or else to ""."""
     uses = {
         node
         for node in nodes
@@ -121,7 +121,7 @@ def inspecting_classes(nodes: Sequence[ast.AST]) -> frozenset[str]:
         if method.name not in _CONSTRUCTORS
         for inner in walk(method)
     }
-    return frozenset(owners.get(use, "") for use in uses)
+    return {use: owners.get(use, "") for use in uses}
 
 
 def names_attribute(nodes: Sequence[ast.AST], name: str) -> bool:
@@ -146,8 +146,8 @@ def bypasses_attribute_lookup(node: ast.AST) -> bool:
             return False
 
 
-def writes_frozen_objects(nodes: Sequence[ast.AST]) -> bool:
-    """Return whether `object.__setattr__` or the like may change an object once it is built."""
+def frozen_writes(nodes: Sequence[ast.AST]) -> list[ast.AST]:
+    """Return where `object.__setattr__` or the like may change an object once it is built."""
     constructing = {
         call.func
         for node in nodes
@@ -155,10 +155,8 @@ def writes_frozen_objects(nodes: Sequence[ast.AST]) -> bool:
         for call in walk(node)
         if isinstance(call, ast.Call) and _is_applied_to(call, node.args.args[0].arg)
     }
-    return any(
-        isinstance(node, ast.Attribute) and node.attr in _WRITERS and node not in constructing
-        for node in nodes
-    )
+    attributes = (node for node in nodes if isinstance(node, ast.Attribute))
+    return [node for node in attributes if node.attr in _WRITERS and node not in constructing]
 
 
 def _is_applied_to(call: ast.Call, name: str) -> bool:

@@ -13,25 +13,29 @@ rebuild an alias by thawing its target.
 For example, with the fields `a` and `b`, after `self.a = [[]]; self.b = self.a[0]` the pattern has
 one alias, from the place (1,) to the target (0, 0).  To thaw `a`, the thawer builds the outer list
 from its parts and remembers the object at (0, 0); thawing `b` returns that object.
+
+The fields that aliases connect form a *group*.  What a run can learn from a field is determined by
+its node and the aliases of its group, so the caches test both.  A step that touches one field of a
+group may change them all: it reads and freezes the whole group, and replaces the group's aliases.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import cache
-from typing import TypeAlias
+from functools import cache, partial
+from typing import Final, NamedTuple, TypeAlias
 
+from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.tier.entries import memoised
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, Shape, compose
-from modelcheck.source.frozen import frozen
 
 Path: TypeAlias = tuple[int, ...]
 """A field's index, and then a child's index in each node."""
 
 
-@frozen
-class Alias:
+class Alias(NamedTuple):
     """The object at `place` is the one at `target`, or the constant with that `id`."""
 
     place: Path
@@ -42,27 +46,87 @@ class Alias:
 
 Pattern: TypeAlias = tuple[Alias, ...]
 
+NO_SHARING: Final = 0
+"""The suffix without aliases or a mirror.  Only the step cache appends it to a state."""
+
+
+class Suffix:
+    """The pattern of a state, with its groups, and the state's mirror."""
+
+    def __init__(self, pattern: Pattern, mirror: InternedState | None) -> None:
+        self.pattern, self.mirror = pattern, mirror
+        self.targets = {alias.place: alias.target for alias in pattern}
+        self.prefixes: set[Path] = set()
+        """The places that contain an alias or a target, and so must be built part by part."""
+        self.groups: dict[int, set[int]] = {}
+        """The group of each field that is in one."""
+        for place, target, _ in pattern:
+            ends = [place] if isinstance(target, int) else [place, target]
+            self.prefixes.update(end[:n] for end in ends for n in range(1, len(end)))
+            group = {field for end in ends for field in self.groups.get(end[0], end[:1])}
+            self.groups.update(dict.fromkeys(group, group))
+
+    def is_separable(self, heap: Heap, nodes: Sequence[Node]) -> bool:
+        """Return whether each field thaws alike whatever the others hold, and in any order."""
+        node_at = partial(_node_at, heap, nodes)
+        if any(_has_tied_members(*heap.parts[node_at(place)]) for place in self.prefixes):
+            return False
+        # The nodes differ if only the target keeps the order of a dict.
+        return self.mirror is None and all(
+            isinstance(target, int) or node_at(place) == node_at(target)
+            for place, target in self.targets.items()
+        )
+
+
+class SuffixTable(list[Suffix]):
+    """The suffixes by their ids.  `order` has the fields as `find_pattern` is given them."""
+
+    def __init__(self, order: Sequence[int]) -> None:
+        self.order = order
+        self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
+        self.intern(())
+        self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
+        """For each field, a table from a suffix to that of the field's group alone."""
+        self.edits = memoised(lambda change: memoised(partial(self._replaced, *change)))
+        """For some whole groups and their new aliases, a table from the old suffix to the new."""
+
+    def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
+        if (pattern, mirror) not in self._ids:
+            self.append(Suffix(pattern, mirror))
+            self._ids[pattern, mirror] = len(self) - 1
+        return self._ids[pattern, mirror]
+
+    def _group_aliases(self, field: int, suffix: int) -> int:
+        group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
+        return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
+
+    def _replaced(self, fields: frozenset[int], new: Pattern, suffix: int) -> int:
+        kept = [alias for alias in self[suffix].pattern if alias.place[0] not in fields]
+        aliases = sorted((*kept, *new), key=lambda alias: self.order.index(alias.place[0]))
+        return self.intern(tuple(aliases))
+
 
 class AmbiguousOrder(Exception):
     """A dict is shared by the two places in `args`, and only the second keeps its order."""
 
 
 def find_pattern(
-    heap: Heap, fields: Sequence[tuple[int, PyObject, int]], constants: Mapping[int, object]
+    heap: Heap, fields: Sequence[tuple[int, PyObject, Node, int]], constants: Mapping[int, object]
 ) -> Pattern:
-    """Return the aliases among objects, which are given with their field index and order mask.
+    """Return the aliases among objects, which are given with their field, node and order mask.
 
     `constants` has the `id`s of the module constants.  Raises: `AmbiguousOrder`.
     """
     first: dict[int, tuple[Path, Node]] = {}
     """The first place of each mutable object, and its node there, by its `id`."""
     aliases: list[Alias] = []
+    parts, immutable = heap.parts, heap.immutable
 
     @cache
     def ranks() -> dict[int, int]:
         """Return a number for each object that is held outside sets, by its `id`."""
         found: dict[int, int] = {}
-        pending = [obj for _, obj, _ in fields]
+        pending = [obj for _, obj, _, _ in fields]
         for obj in pending:
             if id(obj) not in found and heap.freeze(obj, -1) in heap.parts:
                 found[id(obj)] = len(found)
@@ -72,9 +136,8 @@ def find_pattern(
         return found
 
     def visit(obj: PyObject, node: Node, place: Path, mask: int) -> None:
-        if node in heap.immutable or node not in heap.parts:
-            return
-        if not heap.is_value(*heap.parts[node]):
+        shape, stored = heap.parts[node]
+        if not heap.is_value(shape, stored):
             target, first_node = first.setdefault(id(obj), (place, node))
             is_constant = id(obj) in constants
             if is_constant or target != place:
@@ -84,20 +147,31 @@ def find_pattern(
                 origin = id(obj) if is_constant else target
                 aliases.append(Alias(place, origin, node in heap.with_identity))
                 return
-        shape, children = heap.decompose(obj)
+        inner = [n for n, child in enumerate(stored) if child in parts and child not in immutable]
+        if not inner:
+            return
+        _, children = heap.decompose(obj)
         masks = heap.child_masks(shape, len(children), mask)
-        nodes = [*map(heap.freeze, children, masks)]
-        order = heap.child_order(shape, nodes, mask)
+        nodes: Sequence[Node] = stored
+        order: Sequence[int] = range(len(stored))
+        if shape.is_set or shape.is_mapping:
+            # Freezing is the main cost, and is needless if the keys are already in their order.
+            keys = map(heap.by_id.get, map(id, children[: len(stored) // 2]))
+            if shape.cls is not dict or (*keys,) != stored[: len(stored) // 2]:
+                nodes = [*map(heap.freeze, children, masks)]
+                order = heap.child_order(shape, nodes, mask)
         if _has_tied_members(shape, nodes):
             # Their addresses must not decide the pattern, so order them by where else they occur.
             order = sorted(
                 order, key=lambda n: (heap.rank(nodes[n]), ranks().get(id(children[n]), -1))
             )
-        for index, position in enumerate(order):
+        for index in inner:
+            position = order[index]
             visit(children[position], nodes[position], (*place, index), masks[position])
 
-    for index, obj, mask in fields:
-        visit(obj, heap.freeze(obj, mask), (index,), mask)
+    for index, obj, node, mask in fields:
+        if node in parts and node not in immutable:
+            visit(obj, node, (index,), mask)
     return tuple(aliases)
 
 
@@ -113,19 +187,12 @@ class SharedThawer:
         self,
         heap: Heap,
         nodes: Sequence[Node],
-        pattern: Pattern,
+        suffix: Suffix,
         constants: Mapping[int, tuple[PyObject, str]],
     ) -> None:
         self._heap, self._nodes, self._constants = heap, nodes, constants
-        self._targets = {alias.place: alias.target for alias in pattern}
-        places = [
-            *self._targets,
-            *(target for target in self._targets.values() if isinstance(target, tuple)),
-        ]
-        self._prefixes = {place[:n] for place in places for n in range(1, len(place))}
-        """The places that contain an alias or a target, and so must be built part by part."""
+        self._targets, self._prefixes, self.groups = suffix.targets, suffix.prefixes, suffix.groups
         self._objects: dict[Path, PyObject] = {}
-        heap.control.positions.clear()
 
     def thaw(self, place: Path) -> PyObject:
         """Return the object at a place; a second call returns the same one."""
@@ -136,7 +203,11 @@ class SharedThawer:
             node = _node_at(self._heap, self._nodes, place)
             if place in self._prefixes:
                 shape, children = self._heap.parts[node]
-                parts = [self.thaw((*place, n)) for n in range(len(children))]
+                immutable = self._heap.immutable
+                parts = [
+                    immutable[child] if child in immutable else self.thaw((*place, n))
+                    for n, child in enumerate(children)
+                ]
                 obj = compose(shape, parts)
                 if _has_tied_members(shape, children):
                     # Sort keys cannot order these members, so tell iteration their places.

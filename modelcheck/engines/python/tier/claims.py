@@ -66,6 +66,11 @@ class _ClaimCache(ReadCache[PyObject]):
     uses_ghosts = True
     _misses = 0
 
+    @cached_property
+    def with_suffix(self) -> _ClaimCache:
+        """The results in states with sharing."""
+        return _ClaimCache()
+
     def count_miss(self) -> None:
         """Switch ghosts off for good after a trial with fewer hits than misses."""
         self._misses += 1
@@ -104,6 +109,7 @@ class ClaimGuard:
         result = self.run(view, evaluate, uses_ghosts=cache.uses_ghosts)
         # After `old`, `happened` or `possible`, the result depends on more than `reads`.
         if queries is not None and queries == getattr(context, "queries", None):
+            reads[:0] = self._instances.group_probes(view.modelcheck_state, reads)
             cache.put(view.modelcheck_state, reads, result)
         return result
 
@@ -352,12 +358,14 @@ class PythonTierClaim(BoundClaim):
         instances, state = self._runner.instances, getattr(view, STATE_ATTRIBUTE, None)
         if state is None or self.claim.over_steps or not instances.tracks_reads(state):
             return self._guard.run(view, partial(self._evaluate, view, truth))
-        outcomes = self._caches[truth].get(state)
+        cache = self._caches[truth]
+        cache = cache.with_suffix if len(state) > instances.size else cache
+        outcomes = cache.get(state)
         if outcomes is None:
             # Use a new instance: a field that `view` has already thawed would not be recorded.
             view = instances.instance_over(state)
             evaluate = partial(self._evaluate, view, truth)
-            outcomes = self._guard.run_and_store(view, evaluate, self._caches[truth])
+            outcomes = self._guard.run_and_store(view, evaluate, cache)
         return outcomes
 
     def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimWitness]:
@@ -469,6 +477,7 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
         queries = getattr(context, "queries", None)
         if state is None or queries is None or not instances.tracks_reads(state):
             return guard.run(view, lambda: _truth(condition()))
+        cache = cache.with_suffix if len(state) > instances.size else cache
         result = cache.get(state)
         if result is None:
             if not instances.is_unchanged(view):  # building the formula has assigned a field

@@ -353,6 +353,7 @@ class Heap:
         if any(
             shape.base is object and shape.cls.__hash__ and not shape.has_identity
             for shape in shapes
+            if shape.cls not in self.frames.slots  # The spec cannot list the frames of a process.
         ):
             return len({*nodes}) < len(nodes)
         try:

@@ -12,7 +12,7 @@ changed is then in its `__dict__`, and only that is frozen again.  For example, 
 fields `n`, `log` and `peers`, the step `self.log.append(self.n)` reads `log` and `n`.  Only `log`
 enters `__dict__`, as `n` is immutable.  The next state has a new node for `log`, and the other two
 are copied.  An *eager* instance has all its fields from the start.  It is used for `@init`, for a
-state with a suffix, and for a spec that uses reflection, as in `vars(self)`.
+state with a mirror, and for a spec that uses itself as a whole, as in `vars(self)`.
 
 Sharing is found while freezing: the heap lists the mutable objects that it visits, and one that is
 listed twice, or is a module constant, is shared.  Only then does `aliasing.py` compute the pattern.
@@ -27,10 +27,12 @@ from __future__ import annotations
 
 import dataclasses
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 from copy import deepcopy
 from functools import cached_property
-from typing import Final, NoReturn, TypeAlias
+from operator import attrgetter
+from typing import Final, NoReturn
 
 from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python import state_proxies
@@ -38,7 +40,7 @@ from modelcheck.engines.python.choice_enumeration import InstanceFactory, Intern
 from modelcheck.engines.python.tier import aliasing
 from modelcheck.engines.python.tier.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.bounds import NodeBounds
-from modelcheck.engines.python.tier.entries import Entries, Probe
+from modelcheck.engines.python.tier.entries import Entries, Probe, Table, memoised
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
 from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
@@ -46,17 +48,16 @@ from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
+from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, leaf_key
 from modelcheck.semantics.interpreter.environment import PRESUMES_COPIES, HeldReference
 from modelcheck.semantics.trace import State
 
 _ROOT_ATTRIBUTE: Final = "modelcheck_root"
+_THAWER_ATTRIBUTE: Final = "modelcheck_thawer"
 _MAX_READS: Final = 1 << 16
 
 _UNSET: Final = object()
-
-_Suffix: TypeAlias = tuple[aliasing.Pattern, InternedState | None]
-"""The sharing pattern of a state, and its mirror."""
 
 _new: Final = object.__new__
 _set_attribute: Final = object.__setattr__
@@ -138,6 +139,13 @@ class _Layout:
         inner = self.components.get(name)
         return inner if inner is not None and type(obj) is inner.lazy else None
 
+    def copied_state(self, obj: PyObject) -> tuple[dict[str, PyObject], dict[str, PyObject]]:
+        """Return the `__getstate__` of a lazy object, whose copy must not thaw its own fields."""
+        state = obj.modelcheck_state
+        names = [name for name, slot in self.slots.items() if state[slot.index] != ABSENT]
+        values = {name: getattr(obj, name) for name in (*names, *self.components)}
+        return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
+
     def forget_fields(self, obj: PyObject) -> None:
         for name, value in [*obj.__dict__.items()]:
             if inner := self.lazy_component(name, value):
@@ -168,10 +176,10 @@ class PythonTierInstances(InstanceFactory):
             if is_unique and not _is_copied_default(obj, name, description.root):
                 self.heap.pin(obj, name)
         self._constant_ids = self.globals.constants.keys()
-        self._is_eager = description.observations.is_reflective
-        self._processes = {slot.index for slot in slots if slot.name in self.heap.frames.fields}
+        self._is_eager = SlowMode.REFLECTION in description.observations.slow_modes
+        self.processes = {slot.index for slot in slots if slot.name in self.heap.frames.fields}
         """The indexes of the fields that hold the frames of processes."""
-        self.tracks_references = bool(self._processes) and not PRESUMES_COPIES.get()
+        self.tracks_references = bool(self.processes) and not PRESUMES_COPIES.get()
         """Whether a step may mutate an object that a saved local shares."""
         # Sharing among fields decides which of them a local will share an object with.
         self._keeps_all_sharing = (
@@ -191,8 +199,21 @@ class PythonTierInstances(InstanceFactory):
         self._bounds = BoundsChecker(self._show, self.heap.by_id, set())
         self._node_bounds = NodeBounds(self.heap, self._bounds)
         self.has_mirrors = False
-        self._suffix_ids: dict[_Suffix, int] = {}
-        self._suffixes: list[_Suffix] = []
+        # Fields whose dicts keep their order come first, as the first place decides the order.
+        slots.sort(key=lambda slot: slot.mask == 0)
+        if self.tracks_references:  # so that each alias between two fields is listed as such
+            slots.sort(key=lambda slot: slot.index in self.processes)
+        self._suffixes = aliasing.SuffixTable([slot.index for slot in slots])
+        self.suffix_edits: tuple[tuple[int, Table], ...] = ()
+        """The edit of the suffix by the last step to be frozen, if it has touched any sharing."""
+        self._with_extra_order: set[tuple[int, Node]] = set()
+        """The values of fields that keep a dict's order for a local; the next step may drop it."""
+        self._is_separable = memoised(
+            lambda state: (
+                self._with_extra_order.isdisjoint(enumerate(state))
+                and self._suffix_of(state).is_separable(self.heap, state)
+            )
+        )
         for layout in self._layouts:
             self._make_classes(layout)
         slot_descriptor: PyObject = getattr(self._root.lazy, state_proxies.STATE_ATTRIBUTE)
@@ -207,7 +228,7 @@ class PythonTierInstances(InstanceFactory):
             return f"{class_of(instance).__name__}({', '.join(parts)})"
 
         namespace: dict[str, object] = {
-            "__slots__": (state_proxies.STATE_ATTRIBUTE, _ROOT_ATTRIBUTE),
+            "__slots__": (state_proxies.STATE_ATTRIBUTE, _ROOT_ATTRIBUTE, _THAWER_ATTRIBUTE),
             state_proxies.PATH_ATTRIBUTE: path,
         }
         if layout.description.cls.__repr__ is object.__repr__:
@@ -217,6 +238,8 @@ class PythonTierInstances(InstanceFactory):
             namespace[name] = _LazyField(self, slot, layout, is_root=not path)
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(name, component, is_root=not path)
+        if layout.description.cls.__getstate__ is object.__getstate__:
+            namespace["__getstate__"] = lambda obj: layout.copied_state(obj)  # noqa: PLW0108  # must bind
         layout.lazy = state_proxies.lookalike_subclass(layout.description.cls, namespace)
         if layout.description.cls.__getattribute__ is object.__getattribute__:
             for name in layout.description.fields:
@@ -228,22 +251,22 @@ class PythonTierInstances(InstanceFactory):
 
     def tracks_reads(self, state: InternedState) -> bool:
         """Return whether instances over the state are lazy, and so fill `reads` and `writes`."""
-        return not self._is_eager and len(state) == self.size
+        return not self._is_eager and (len(state) == self.size or self._is_separable(state))
 
     def instance_over(self, state: InternedState) -> PyObject:
-        if self._is_eager or len(state) > self.size:
-            return self.instance_with_aliases(state)[0]
         # Runs that are not memoised never clear `reads`.
         if len(self.reads) > _MAX_READS:
             self.reads[:] = set(self.reads)
+        has_suffix = len(state) > self.size
+        if self._is_eager or (has_suffix and not self._is_separable(state)):
+            return self._eager_instance(state)
         instance: PyObject = _new(self._root.lazy)
         self._set_state(instance, state)
+        if has_suffix:
+            self.reset(instance)
         return instance
 
-    def instance_with_aliases(
-        self, state: InternedState
-    ) -> tuple[PyObject, list[tuple[aliasing.Alias, PyObject]]]:
-        """Return an instance with all its fields thawed, and the object of each alias."""
+    def _eager_instance(self, state: InternedState) -> PyObject:
         owners: dict[_Layout, PyObject] = {
             layout: object.__new__(layout.eager) for layout in self._layouts
         }
@@ -252,15 +275,17 @@ class PythonTierInstances(InstanceFactory):
             attributes_of(owner).update(
                 {name: owners[inner] for name, inner in layout.components.items()}
             )
-        return owners[self._root], self.reset(owners[self._root])
+        self.reset(owners[self._root])
+        return owners[self._root]
 
-    def reset(
-        self, instance: PyObject, state: InternedState | None = None
-    ) -> list[tuple[aliasing.Alias, PyObject]]:
-        """Restore an instance's fields from a state, or its own; return each alias's object."""
+    def reset(self, instance: PyObject, state: InternedState | None = None) -> None:
+        """Restore an instance's fields from a state, or its own."""
         state = state or instance.modelcheck_state
-        pattern = self._pattern_of(state)
-        thawer = aliasing.SharedThawer(self.heap, state, pattern, self.globals.constants)
+        suffix = self._suffix_of(state)
+        thawer = aliasing.SharedThawer(self.heap, state, suffix, self.globals.constants)
+        self.heap.control.positions.clear()
+        if suffix.pattern:
+            _set_attribute(instance, _THAWER_ATTRIBUTE, thawer)
         self.heap.root = instance
         pending = [(self._root, instance)]
         # Keep the components and drop the fields, which a lazy owner thaws again on demand.
@@ -278,11 +303,16 @@ class PythonTierInstances(InstanceFactory):
                 attributes.clear()
                 attributes.update(ordered)
         if self.heap.reverses_dicts:
+            self._thaw_fields(instance, suffix.groups)
             skipped = {*self._constant_ids}
-            skipped.update(id(thawer.thaw(x.place)) for x in pattern if self.is_reference(x))
+            skipped.update(id(thawer.thaw(x.place)) for x in suffix.pattern if self.is_reference(x))
             for slot, obj in self._thawed_fields(self._root, instance):
                 self.heap.reverse_dicts(obj, slot.mask, skipped)
-        return [(alias, thawer.thaw(alias.place)) for alias in pattern]
+
+    def _thaw_fields(self, instance: PyObject, fields: Iterable[int]) -> None:
+        for index in fields:
+            with suppress(AttributeError):  # Freezing reports a component that lacks a field.
+                attrgetter(self._slots[index].name)(instance)
 
     def blank_instance(self) -> PyObject:
         """Return a new instance that has only copies of the fields' defaults.
@@ -324,10 +354,15 @@ class PythonTierInstances(InstanceFactory):
 
         Raises: `OutOfBounds`; `Unfreezable`.
         """
+        suffix = state[-1] if len(state) > self.size else aliasing.NO_SHARING
+        groups = self._suffixes[suffix].groups
+        for index, group in groups.items():
+            if self._is_touched(self._slots[index], instance):
+                self._thaw_fields(instance, group)
         nodes = self.frozen_fields(state, instance)
         visited = self.heap.visited
         is_shared = len({*visited}) < len(visited) or not self._constant_ids.isdisjoint(visited)
-        if is_shared and self._processes and self.heap.trimmed:
+        if is_shared and self.processes and self.heap.trimmed:
             # A field's `Counter` loses its zero counts, even if a saved local refers to it.
             for key in self.heap.trimmed.keys() - self._constant_ids:
                 counter = self.heap.trimmed[key]
@@ -337,9 +372,22 @@ class PythonTierInstances(InstanceFactory):
         for slot in self._bounded:
             if nodes[slot.index] not in slot.within_bounds:
                 self.check_bounds(slot, nodes[slot.index])
-        if is_shared:
-            nodes.append(self._suffix_id(self._find_pattern(instance, nodes)))
-        return tuple(nodes)
+        self.suffix_edits = ()
+        if is_shared or len(state) > self.size:
+            written = frozenset(index for index, _ in self.writes)
+            self.reads += self.group_probes(state, written)
+            if is_shared or not written.isdisjoint(groups):
+                self.reads += written  # A place is a position, which any entry may shift.
+                pattern = self._find_pattern(instance, nodes) if is_shared else ()
+                edit = self._suffixes.edits((written, pattern))
+                suffix, self.suffix_edits = edit(suffix), ((self.size, edit),)
+        return tuple(nodes) if suffix == aliasing.NO_SHARING else (*nodes, suffix)
+
+    def _is_touched(self, slot: Slot, instance: PyObject) -> bool:
+        """Return whether a field has been thawed or assigned, or its component replaced."""
+        owner = slot.owner(instance)
+        is_lazy = hasattr(owner, state_proxies.STATE_ATTRIBUTE)
+        return slot.attribute in owner.__dict__ if is_lazy else owner is not None
 
     def state_after_init(self, instance: PyObject) -> InternedState:
         """Return the state of a blank instance that has been filled, without unobservable sharing.
@@ -467,7 +515,7 @@ class PythonTierInstances(InstanceFactory):
             for name in attributes_of(instance).keys() - self._root.slots.keys():
                 _component(self._root, name)
             for slot, obj in self._thawed_fields(self._root, instance):
-                if slot.index in self._processes:
+                if slot.index in self.processes:
                     for place, value in self.heap.frames.saved_values(obj):
                         freeze_or_refuse(self.heap, value, slot.mask, place, is_local=True)
                 freeze_or_refuse(self.heap, obj, slot.mask, f"`self.{slot.name}`")
@@ -499,24 +547,23 @@ class PythonTierInstances(InstanceFactory):
 
         Raises: `Unfreezable`; `HeldReference`.
         """
-        # Fields whose dicts keep their order come first, as the first place decides the order.
-        fields = sorted(
-            self._thawed_fields(self._root, instance), key=lambda pair: pair[0].mask == 0
-        )
-        if self.tracks_references:  # so that each alias between two fields is listed as such
-            fields.sort(key=lambda pair: pair[0].index in self._processes)
-        self.heap.keeps_zeros = bool(self._processes)  # Only frames have any left.
+        fields = [*self._thawed_fields(self._root, instance)]
+        fields.sort(key=lambda pair: self._suffixes.order.index(pair[0].index))
+        self.heap.keeps_zeros = bool(self.processes)  # Only frames have any left.
         try:
-            roots = [(slot.index, obj, slot.mask) for slot, obj in fields]
+            roots = [(slot.index, obj, nodes[slot.index], slot.mask) for slot, obj in fields]
             return aliasing.find_pattern(self.heap, roots, self.globals.constants)
         except aliasing.AmbiguousOrder as error:
             self.restart_for_references()
             _, later_place = error.args
-            if self.tracks_references and later_place[0] in self._processes:
+            if self.tracks_references and later_place[0] in self.processes:
                 # Only a saved local sees the order, so only this state has to keep it.
                 for slot, obj in fields:
-                    nodes[slot.index] = self.heap.freeze(obj, -1)
-                roots = [(slot.index, obj, -1) for slot, obj in fields]
+                    if (node := self.heap.freeze(obj, -1)) != nodes[slot.index]:
+                        nodes[slot.index] = node
+                        self._with_extra_order.add((slot.index, node))
+                self.writes[:] = [(index, nodes[index]) for index, _ in self.writes]
+                roots = [(slot.index, obj, nodes[slot.index], -1) for slot, obj in fields]
                 return aliasing.find_pattern(self.heap, roots, self.globals.constants)
             first, second = (self.describe_place(tuple(nodes), arg) for arg in error.args)
             problem = f"`{first}` and `{second}` share a dict whose order matters"
@@ -526,21 +573,28 @@ class PythonTierInstances(InstanceFactory):
 
     def restart_for_references(self) -> None:
         """Raise `HeldReference` if the search can start again with references tracked."""
-        if self._processes and PRESUMES_COPIES.get():
+        if self.processes and PRESUMES_COPIES.get():
             raise HeldReference
 
     def is_reference(self, alias: aliasing.Alias) -> bool:
         """Return whether an alias is in a saved local, and has CPython's meaning."""
-        return self.tracks_references and alias.place[0] in self._processes
+        return self.tracks_references and alias.place[0] in self.processes
 
-    def _suffix_id(self, pattern: aliasing.Pattern, mirror: InternedState | None = None) -> int:
-        if (pattern, mirror) not in self._suffix_ids:
-            self._suffixes.append((pattern, mirror))
-            self._suffix_ids[pattern, mirror] = len(self._suffixes) - 1
-        return self._suffix_ids[pattern, mirror]
+    def _suffix_of(self, state: InternedState) -> aliasing.Suffix:
+        return self._suffixes[state[-1] if len(state) > self.size else aliasing.NO_SHARING]
 
-    def _pattern_of(self, state: InternedState) -> aliasing.Pattern:
-        return self._suffixes[state[-1]][0] if len(state) > self.size else ()
+    def pattern_of(self, state: InternedState) -> aliasing.Pattern:
+        return self._suffix_of(state).pattern
+
+    def is_in_group(self, state: InternedState, field: int) -> bool:
+        return len(state) > self.size and field in self._suffixes[state[-1]].groups
+
+    def group_probes(self, state: InternedState, reads: Iterable[int | Probe]) -> list[Probe]:
+        """Return the tests of a state's suffix that must go with `reads`."""
+        if len(state) == self.size:
+            return []
+        fields = {read if isinstance(read, int) else read[0] for read in reads} - {self.size}
+        return [(self.size, self._suffixes.probes[field]) for field in fields]
 
     def split(self, state: InternedState) -> tuple[InternedState, bool]:
         """Drop the sharing that the spec cannot observe; also return whether any was dropped.
@@ -549,13 +603,13 @@ class PythonTierInstances(InstanceFactory):
         """
         if len(state) == self.size:
             return state, False
-        pattern = self._pattern_of(state)
+        pattern = self.pattern_of(state)
         observable = tuple(
             alias for alias in pattern if alias.has_identity or self._keeps_all_sharing
         )
         if not observable:
             return state[:-1], True
-        return (*state[:-1], self._suffix_id(observable)), observable != pattern
+        return (*state[:-1], self._suffixes.intern(observable)), observable != pattern
 
     def describe_place(self, state: InternedState, place: aliasing.Path | int) -> str:
         """Return the expression for a place of the state, or for a constant."""
@@ -578,16 +632,16 @@ class PythonTierInstances(InstanceFactory):
 
     def with_mirror(self, state: InternedState, mirror: InternedState) -> InternedState:
         self.has_mirrors = True
-        return (*state[: self.size], self._suffix_id(self._pattern_of(state), mirror))
+        return (*state[: self.size], self._suffixes.intern(self.pattern_of(state), mirror))
 
     def split_mirror(self, state: InternedState) -> tuple[InternedState, InternedState | None]:
         """Return the state without its mirror, and the mirror if there is one."""
         if len(state) == self.size:
             return state, None
-        pattern, mirror = self._suffixes[state[-1]]
+        pattern, mirror = self.pattern_of(state), self._suffix_of(state).mirror
         if not pattern:
             return state[:-1], mirror
-        return (*state[:-1], self._suffix_id(pattern)), mirror
+        return (*state[:-1], self._suffixes.intern(pattern)), mirror
 
     def unordered(self, state: InternedState) -> object:
         """Return a key that is equal for states that differ only in dict order and sharing."""
@@ -644,6 +698,7 @@ class _LazyField:
         self, instances: PythonTierInstances, slot: Slot, layout: _Layout, *, is_root: bool
     ) -> None:
         heap, reads = instances.heap, instances.reads
+        self._is_in_group = instances.is_in_group
         self._recorder, self._is_field = instances.attributes, not slot.is_hidden
         self._reads, self._mask, self._viewed = reads, slot.mask, slot.viewed_attribute
         self._heap, self._index, self._name = heap, slot.index, slot.attribute
@@ -652,7 +707,7 @@ class _LazyField:
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
-            return self
+            return getattr(self._cls, self._name, self)
         index = self._index
         node = instance.modelcheck_state[index]
         self._reads.append(index)
@@ -667,6 +722,9 @@ class _LazyField:
         attributes = instance.__dict__
         # If a view has thawed the field, use its container, which the run may have edited.
         obj: PyObject = attributes.pop(self._viewed, None)
+        if self._is_in_group(instance.modelcheck_state, index):  # `reset` reverses its dicts.
+            obj = attributes[self._name] = self._heap.root.modelcheck_thawer.thaw((index,))
+            return obj
         recorder = self._recorder
         if recorder.instance is self._heap.root and self._is_field and recorder.has_ghosts(node):
             self._reads.pop()  # Probes replace the read of the whole field.

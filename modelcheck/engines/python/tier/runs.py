@@ -52,7 +52,7 @@ class MethodRunner:
         actions: Sequence[Action],
         without_shadow: Callable[[InternedState], InternedState],
     ) -> None:
-        self._without_shadow = without_shadow
+        self.without_shadow = without_shadow
         self.instances = PythonTierInstances(description)
         self.options = choices.Options(self.instances.heap)
         self.locator = choices.Locator(description.sources, description.init.span.path)
@@ -75,7 +75,9 @@ class MethodRunner:
         self.has_views = False
         """Whether the current run is recorded through views."""
         self.effects: list[Effect] | None = None
-        """The effects of the current binding's runs, except errors and those that share."""
+        """The effects of the current binding's runs, except errors and those that add a suffix."""
+        self.sharers: dict[int, InternedState] = {}
+        """The methods that have led from a state without sharing to one with it, and the first."""
         self.tie_breakers: dict[Callee, None] = {}
         """The methods whose runs may have broken a tie since this was last cleared."""
         self.selection: tuple[Callee, Selector] | None = None
@@ -272,22 +274,22 @@ class MethodRunner:
             self._reject_value(callee, binding, state, error)
         except BaseException as error:  # noqa: BLE001  # all are evaluation errors
             return StepError(self.locator.describe(error, callee.method.span.path), None)
-        if len(after) > instances.size:  # It has shared objects.
-            return self._without_shadow(after)
-        if self.effects is not None:
+        if len(after) > len(state or self._blank):
+            self.sharers.setdefault(callee.index, after)
+        elif self.effects is not None:
             chosen = self.chooser.choices if self.chooser.script else ()
             self.effects.append((chosen, *self._recorder.changes(state or ())))
-        return after
+        return self.without_shadow(after) if len(after) > instances.size else after
 
     def _instance_with_aliases(
         self, state: InternedState
     ) -> tuple[PyObject, Callable[[], tuple[str, str] | None]]:
         """Return an instance, and a function that names the places of a mutated shared object."""
         instances, heap = self.instances, self.instances.heap
-        instance, aliases = instances.instance_with_aliases(state)
+        instance = instances.instance_over(state)
         aliases = [
-            (alias, obj)
-            for alias, obj in aliases
+            (alias, instance.modelcheck_thawer.thaw(alias.place))
+            for alias in instances.pattern_of(state)
             if isinstance(alias.target, int) or not instances.is_reference(alias)
         ]
         before = [heap.freeze(obj, -1) for _, obj in aliases]
@@ -299,6 +301,8 @@ class MethodRunner:
                     is_same = heap.freeze(obj, -1) == node
                 except (UnsupportedObject, RecursionError):
                     is_same = False
+                if not is_same:  # The hooks of ghosts would look like changes to their classes.
+                    instances.attributes.read_everything()
                 # A constant that is changed through a saved local is reported as a global.
                 if not (is_same or (instances.is_reference(alias) and instances.globals.changed())):
                     first = instances.describe_place(state, alias.target)

@@ -2,14 +2,19 @@
 
 Runs are memoised by what they read (`bindings.py`, `views.py`, `attributes.py`).  On a hit,
 the recorded writes and edits are applied to the state's nodes, and no spec code runs.
+
+States with sharing have caches of their own, in which the suffix is one more field that runs probe
+and edit (`aliasing.py`).  An action that creates sharing uses those caches in every state.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
+from modelcheck.engines.python.tier.aliasing import NO_SHARING
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
 from modelcheck.engines.python.tier.entries import memoised
 from modelcheck.engines.python.tier.runs import MethodRunner, new_tuple
@@ -22,6 +27,8 @@ class StepCache:
         self._runner = runner
         self.has_all = False
         """Whether the cache has all the transitions of the current state."""
+        self.with_suffix: dict[int, Callee] = {}
+        """The copy of each action that holds its caches for states with a suffix."""
         for callee in self._runner.actions:
             self._find_drawn_field(callee)
 
@@ -37,11 +44,39 @@ class StepCache:
             callee.note_reads([slot.index])
 
     def expand(self, state: InternedState) -> list[Transition]:
-        """Return the transitions of a state.  This is the inner loop."""
+        """Return the transitions of a state."""
         runner = self._runner
         transitions: list[Transition] = []
         self.has_all = True
-        for callee in runner.callees(state, transitions) if runner.timeouts else runner.untimed:
+        callees = runner.callees(state, transitions) if runner.timeouts else runner.untimed
+        has_suffix = len(state) > runner.instances.size
+        if not (has_suffix or runner.sharers):
+            return self._add_steps(callees, state, transitions, tuple)
+        padded = state if has_suffix else (*state, NO_SHARING)
+        for callee in callees:
+            index = callee.index
+            if has_suffix or index in runner.sharers:
+                if index not in self.with_suffix:
+                    self.with_suffix[index] = Callee(callee.method, index, runner.options)
+                    self._find_drawn_field(self.with_suffix[index])
+                self._add_steps([self.with_suffix[index]], padded, transitions, self._shared_target)
+            else:
+                self._add_steps([callee], state, transitions, tuple)
+        return transitions
+
+    def _shared_target(self, nodes: list[int]) -> InternedState:
+        is_shared = nodes[-1] != NO_SHARING
+        return self._runner.without_shadow(tuple(nodes)) if is_shared else tuple(nodes[:-1])
+
+    def _add_steps(
+        self,
+        callees: Iterable[Callee],
+        state: InternedState,
+        transitions: list[Transition],
+        to_target: Callable[[list[int]], InternedState],
+    ) -> list[Transition]:
+        """Extend and return `transitions`.  This is the inner loop."""
+        for callee in callees:
             enabled = callee.enabled.get(callee.project(state))
             if enabled is None:
                 bindings = callee.fixed or callee.cached_bindings.get(state)
@@ -62,7 +97,7 @@ class StepCache:
                             after[field] = value
                         for field, edited in edits:
                             after[field] = edited(state[field])
-                        step = callee.index, binding.labels, chosen, tuple(after)
+                        step = callee.index, binding.labels, chosen, to_target(after)
                         # A named tuple's constructor is Python code, and too slow for this loop.
                         transitions.append(new_tuple(Transition, step))
                 except OutOfBounds:  # Running the step describes the error.
@@ -93,6 +128,7 @@ class StepCache:
         runner.has_views = False
         if self._may_break_ties(callee):
             self._widen_reads()
+        reads[:0] = instances.group_probes(state, reads)
         callee.note_reads(reads)
         if not callee.cached_bindings.put(state, reads, bindings):
             self.has_all = False
@@ -119,8 +155,9 @@ class StepCache:
         runner.effects, runner.has_views = None, False
         if self._may_break_ties(callee):
             self._widen_reads()
+        reads[:0] = runner.instances.group_probes(state, reads)
         callee.note_reads(reads)
-        # A run that raised or left sharing has no effect to record, so it is not cached.
+        # A run that raised or added a suffix has no effect to record, so it is not cached.
         is_complete = len(effects) == len(out) - start and not runner.needs_mirrors
         if not (is_complete and binding.effects.put(state, reads, effects)):
             self.has_all = False

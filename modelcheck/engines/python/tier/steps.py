@@ -230,24 +230,35 @@ class StepRunner:
             queue.append(concrete)
         return state
 
+    def _expand_shadow(self, shadow: InternedState) -> list[Transition]:
+        runner = self.runner
+        is_sampled = hash(shadow) % SAMPLE_PERIOD == 0
+        if is_sampled or not runner.instances.tracks_reads(shadow):
+            return runner.expand(shadow)
+        runner.tie_breakers.clear()
+        transitions = self._cache.expand(shadow)
+        if runner.instances.heap.has_unordered_dicts:
+            # These runs are not repeated with dicts reversed, so no state may rely on them.
+            for callee in runner.tie_breakers:
+                self._cache.with_suffix.pop(callee.index, None)
+        return transitions
+
     def _check_shadow(self, shadow: InternedState) -> None:
         """Check that a shadow has the transitions of its state; `deepcopy` preserves sharing."""
         runner = self.runner
         instances = runner.instances
-        state, transitions = instances.split(shadow)[0], runner.expand(shadow)
+        state, transitions = instances.split(shadow)[0], self._expand_shadow(shadow)
         if comparison.fingerprint(transitions) == self._fingerprints[state]:
             return
         # Arguments may differ: an object that a collection holds twice is one option.
-        differing = comparison.differing(
-            transitions, runner.expand(state), comparison.action_and_target
-        )
+        own = self._cache.expand(state) if instances.tracks_reads(state) else runner.expand(state)
+        differing = comparison.differing(transitions, own, comparison.action_and_target)
         if not differing:
             return
         instances.restart_for_references()
         index, labels, *_ = differing[0]
         callee = runner.actions[index]
-        _, aliases = instances.instance_with_aliases(shadow)
-        alias, _ = aliases[0]  # Which of them caused the difference is not known.
+        alias = instances.pattern_of(shadow)[0]  # Which of them caused the difference is not known.
         places = (instances.describe_place(shadow, place) for place in (alias.target, alias.place))
         raise SpecError(
             errors.SharedMutation(callee.describe(labels), *places, span=callee.method.span)

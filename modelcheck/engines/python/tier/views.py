@@ -49,7 +49,10 @@ class _View:
     ) -> None:
         self._entries, self._reads = instances.entries, instances.reads
         self.owner, self.slot, self.node = owner, slot, node
-        self.container: PyObject = instances.heap.thawers[node]()
+        if instances.is_in_group(owner.modelcheck_state, slot.index):
+            self.container: PyObject = instances.heap.root.modelcheck_thawer.thaw((slot.index,))
+        else:
+            self.container = instances.heap.thawers[node]()
         self._log: list[tuple[Operation, int]] = []
         """The edits so far.  Their values are known only at the end, as they may be mutated."""
         self._exposed: list[int] = []
@@ -263,6 +266,10 @@ class ViewRecorder:
         view = self._views.get((id(owner), name))
         if view is None:
             node = owner.modelcheck_state[slot.index]
+            # Aliases are positions, which only in the field of a process always mean the same keys.
+            is_shared = instances.is_in_group(owner.modelcheck_state, slot.index)
+            if is_shared and slot.index not in instances.processes:
+                return getattr(owner, name)
             if instances.attributes.has_ghosts(node):
                 return getattr(owner, name)
             # The value may be unfit for a view, or the owner may be a copy of a component.
@@ -293,7 +300,7 @@ class ViewRecorder:
                 writes.append((index, node))
             elif log := tuple(view.edits(node)):
                 edits.append((index, self._tables((view.slot, type(view.container), log))))
-        return tuple(writes), tuple(edits)
+        return tuple(writes), (*edits, *self._instances.suffix_edits)
 
     def _table(self, edits: tuple[Slot, type, tuple[Edit, ...]]) -> Table:
         """Return the table that applies a log of edits to a field, and checks its bounds."""
