@@ -129,6 +129,7 @@ def skipped_checks(outcome: Outcome) -> Iterator[str]:
 _PHRASES: Final = {
     Effect.NO_SYMMETRY: "symmetry reduction is off",
     Effect.INITIAL_STATES: "the Python engine enumerates the initial states, which is slow",
+    Effect.SLOW_MODE: "the search is slowed",
     Effect.LIVENESS: "liveness is checked by the Python engine, which is slow",
 }
 

@@ -10,6 +10,6 @@ class SlowMode(Enum):
     IDENTITY = "a test of identity makes each step copy its records", "compare a key with `==`"
     FROZEN_WRITES = "this may change frozen records, so each step copies them", "use `replace`"
     PACKAGE = "this package is not analysed, so each step copies its records", "do without it"
-    SHARING = "`{}` and `{}` become one object", "keep a key to it, a copy or a frozen record"
+    SHARING = "this step leaves a mutable object in two places", "keep its key, or freeze its class"
     MIRRORS = "a dict takes the order of a set, so later steps run twice", "loop over `sorted(...)`"
     TIES = "a dict gets values that are equal but distinct, so steps run twice", "use a list"

@@ -134,16 +134,14 @@ def _raw_uses(
     classes = {x.__name__ for x in owner.cls.__mro__ if not x.__module__.startswith(_LIBRARY)}
     names = {*owner.fields, *owner.hidden, *owner.components}
     for node in nodes:
-        match node:
-            case ast.ClassDef(name=name) if name in classes:
-                yield from escapes.intersection(walk(node))
-                yield from (x for x in node.body if getattr(x, "name", "") in _ACCESS_HOOKS)
-            case ast.Attribute(attr=name, ctx=ast.Del()) if name in names or name.startswith("__"):
+        if isinstance(node, ast.ClassDef) and node.name in classes:
+            yield from escapes.intersection(walk(node))
+            yield from (x for x in node.body if getattr(x, "name", "") in _ACCESS_HOOKS)
+        elif isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Del):
+            if node.attr in names or node.attr.startswith("__"):  # A private name is mangled.
                 yield node
-            case _ if last_name(
-                node
-            ) in _RAW_FUNCTIONS or source_analyses.bypasses_attribute_lookup(node):
-                yield node
+        elif last_name(node) in _RAW_FUNCTIONS or source_analyses.bypasses_attribute_lookup(node):
+            yield node
     for component in owner.components.values():
         yield from _raw_uses(nodes, component, escapes)
 

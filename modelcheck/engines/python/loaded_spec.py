@@ -18,6 +18,7 @@ from modelcheck.lang import Disabled, Spec, all_of
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.sorts import Sort
+from modelcheck.semantics.results.slowdown import Slowdown
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
@@ -83,6 +84,7 @@ class Runtime(Protocol):
     def plain_step(self, name: str) -> Callable[..., object]: ...
     def chosen(self, options: Sequence[object], value: Value) -> object: ...
     def value(self, obj: object) -> Value: ...
+    def slowdowns(self) -> tuple[Slowdown, ...]: ...
 
 
 @frozen

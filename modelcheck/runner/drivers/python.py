@@ -46,6 +46,7 @@ from modelcheck.semantics.results.verdict import Result
 
 _EARLY_CHECK_STEPS: Final = 1 << 14
 """A search of fewer steps ends too soon to gain from checking liveness early."""
+_MIN_SLOW_STATES: Final = 1000
 
 
 def explore(
@@ -69,6 +70,8 @@ def explore(
     except limits.STOP_EXCEPTIONS as error:
         return empty_result(program, options, limits.stop_reason(error))
     result = conclude(search.check_all_claims(), deadline)
+    if program.runtime is not None and result.statistics.distinct >= _MIN_SLOW_STATES:
+        result = replace(result, slowdowns=program.runtime.slowdowns())
     if options.on_searched is not None:
         visited = search.visited() if result.is_search_finished else None
         options.on_searched(Searched(search.system, visited))

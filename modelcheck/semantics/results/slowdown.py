@@ -23,6 +23,8 @@ class Effect(Enum):
     """The Python engine enumerated many initial states."""
     LIVENESS = "liveness"
     """The Python engine checked the temporal claims."""
+    SLOW_MODE = "slow mode"
+    """The Python tier did extra work in its steps."""
 
 
 @frozen(slots=True)

@@ -26,7 +26,7 @@ from functools import cache, partial
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.entries import memoised
+from modelcheck.engines.python.tier.entries import Table, memoised
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, Shape, compose
@@ -44,6 +44,7 @@ class Alias(NamedTuple):
     """Whether `==` can tell the object from a copy."""
 
 
+_Constants: TypeAlias = Mapping[int, tuple[PyObject, str]]
 Pattern: TypeAlias = tuple[Alias, ...]
 
 NO_SHARING: Final = 0
@@ -66,17 +67,6 @@ class Suffix:
             group = {field for end in ends for field in self.groups.get(end[0], end[:1])}
             self.groups.update(dict.fromkeys(group, group))
 
-    def is_separable(self, heap: Heap, nodes: Sequence[Node]) -> bool:
-        """Return whether each field thaws alike whatever the others hold, and in any order."""
-        node_at = partial(_node_at, heap, nodes)
-        if any(_has_tied_members(*heap.parts[node_at(place)]) for place in self.prefixes):
-            return False
-        # The nodes differ if only the target keeps the order of a dict.
-        return self.mirror is None and all(
-            isinstance(target, int) or node_at(place) == node_at(target)
-            for place, target in self.targets.items()
-        )
-
 
 class SuffixTable(list[Suffix]):
     """The suffixes by their ids.  `order` has the fields as `find_pattern` is given them."""
@@ -85,9 +75,11 @@ class SuffixTable(list[Suffix]):
         self.order = order
         self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
         self.intern(())
+        self.with_extra_order: set[tuple[int, Node]] = set()
+        """The values of fields that keep a dict's order for a local; the next step may drop it."""
         self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
         """For each field, a table from a suffix to that of the field's group alone."""
-        self.edits = memoised(lambda change: memoised(partial(self._replaced, *change)))
+        self.edits = memoised(self._edit)
         """For some whole groups and their new aliases, a table from the old suffix to the new."""
 
     def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
@@ -96,9 +88,23 @@ class SuffixTable(list[Suffix]):
             self._ids[pattern, mirror] = len(self) - 1
         return self._ids[pattern, mirror]
 
+    def is_separable(self, heap: Heap, state: InternedState) -> bool:
+        """Return whether each field thaws alike whatever the others hold, and in any order."""
+        suffix, node_at = self[state[-1]], partial(_node_at, heap, state)
+        if suffix.mirror is not None or not self.with_extra_order.isdisjoint(enumerate(state)):
+            return False
+        if any(_has_tied_members(*heap.parts[node_at(place)]) for place in suffix.prefixes):
+            return False
+        # The nodes differ if only the target keeps the order of a dict.
+        pairs = suffix.targets.items()
+        return all(isinstance(to, int) or node_at(place) == node_at(to) for place, to in pairs)
+
     def _group_aliases(self, field: int, suffix: int) -> int:
         group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
         return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
+
+    def _edit(self, change: tuple[frozenset[int], Pattern]) -> Table:
+        return memoised(partial(self._replaced, *change))
 
     def _replaced(self, fields: frozenset[int], new: Pattern, suffix: int) -> int:
         kept = [alias for alias in self[suffix].pattern if alias.place[0] not in fields]
@@ -111,7 +117,7 @@ class AmbiguousOrder(Exception):
 
 
 def find_pattern(
-    heap: Heap, fields: Sequence[tuple[int, PyObject, Node, int]], constants: Mapping[int, object]
+    heap: Heap, fields: Sequence[tuple[int, PyObject, Node, int]], constants: _Constants
 ) -> Pattern:
     """Return the aliases among objects, which are given with their field, node and order mask.
 
@@ -147,7 +153,7 @@ def find_pattern(
                 origin = id(obj) if is_constant else target
                 aliases.append(Alias(place, origin, node in heap.with_identity))
                 return
-        inner = [n for n, child in enumerate(stored) if child in parts and child not in immutable]
+        inner = [n for n, child in enumerate(stored) if child not in immutable and child in parts]
         if not inner:
             return
         _, children = heap.decompose(obj)
@@ -184,14 +190,10 @@ class SharedThawer:
     """Thaws the fields of one state so that they share objects as a pattern says."""
 
     def __init__(
-        self,
-        heap: Heap,
-        nodes: Sequence[Node],
-        suffix: Suffix,
-        constants: Mapping[int, tuple[PyObject, str]],
+        self, heap: Heap, nodes: Sequence[Node], suffix: Suffix, constants: _Constants
     ) -> None:
         self._heap, self._nodes, self._constants = heap, nodes, constants
-        self._targets, self._prefixes, self.groups = suffix.targets, suffix.prefixes, suffix.groups
+        self._targets, self._prefixes = suffix.targets, suffix.prefixes
         self._objects: dict[Path, PyObject] = {}
 
     def thaw(self, place: Path) -> PyObject:

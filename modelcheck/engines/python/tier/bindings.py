@@ -261,6 +261,9 @@ class Callee:
         """Return the objects of `instance` that `labels` stand for."""
         arguments: list[PyObject] = []
         for position, label in enumerate(labels):
+            if id(label) in self._options.heap.by_id:  # An interned value is its own label.
+                arguments.append(label)
+                continue
             offer = self._offer(position, instance, tuple(arguments))
             # Identity first, since the labels `1`, `1.0` and `True` are equal.
             indexes = [n for n, offered in enumerate(offer.labels) if offered is label]

@@ -93,13 +93,13 @@ class Options:
     """Puts the members of collections in canonical order, without duplicates."""
 
     def __init__(self, heap: Heap) -> None:
-        self._heap = heap
+        self.heap = heap
         self._labels: dict[Node, PyObject] = {}
         self._cache: dict[tuple[object, ...], Offer] = {}
 
     def ordered(self, members: Iterable[PyObject], hint: TypeHint | None = None) -> Offer:
         """Return the members that `hint` admits.  Raises: `Unfreezable`."""
-        heap, objects = self._heap, [*iter(self._heap.control.by_position(members))]
+        heap, objects = self.heap, [*iter(self.heap.control.by_position(members))]
         nodes: list[PyObject] = [*map(heap.by_id.get, map(id, objects))]
         if None in nodes:
             nodes = [errors.freeze_or_refuse(heap, obj, 0, "a choice") for obj in objects]
@@ -136,17 +136,17 @@ class Options:
 
     def copy(self, obj: PyObject) -> PyObject:
         """Return an object that is equal to `obj` and shares nothing mutable with it."""
-        return self._heap.thawers[self._heap.freeze(obj, -1)]()
+        return self.heap.thawers[self.heap.freeze(obj, -1)]()
 
     def _label(self, node: Node) -> PyObject:
         """Return the label of an immutable node: its object, if a trace shows that correctly."""
         if node not in self._labels:
-            obj = self._heap.immutable[node]
+            obj = self.heap.immutable[node]
             try:
-                is_plain = to_value(obj) == self._heap.value(node)
+                is_plain = to_value(obj) == self.heap.value(node)
             except TypeError:
                 is_plain = False
-            self._labels[node] = obj if is_plain else Option(self._heap, node, 0)
+            self._labels[node] = obj if is_plain else Option(self.heap, node, 0)
         return self._labels[node]
 
 

@@ -79,11 +79,10 @@ class Heap:
 
     def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
         self.control = description.control
-        self._order_mask = description.order_mask
+        self._order_mask, self._owner_paths = description.order_mask, owner_paths
         self._compares_identities = description.observations.compares_identities
         self._writes_frozen_objects = description.observations.writes_frozen_objects
         self._keeps_attribute_order = bool(description.observations.inspecting_classes)
-        self._owner_paths = owner_paths
         self._exception_links = description.observations.exception_links
         self.frames = ProcessFrames(description.root.cls)
         self.keeps_zeros = False
@@ -131,6 +130,7 @@ class Heap:
             self._value_collections.add(tuple)
         self._named_tuples: dict[type, structure.Shape] = {}
         """The other immutable subclasses of `tuple`, whose items have masks of their own."""
+        self._plain_shapes: dict[type, structure.Shape] = {}
         self._factories: dict[CodeType, FunctionType] = {}
         # The classes whose instances are known not to be leaves.
         self._compound_classes: set[object] = set()
@@ -204,6 +204,13 @@ class Heap:
 
         It also notes what it learns about the class, so that later instances take a shorter way.
         """
+        nodes: list[PyObject] = []
+        if (shape := self._plain_shapes.get(type(obj))) and (*obj.__dict__,) == shape.names:
+            self.visited.append(id(obj))
+            masks = self.child_masks(shape, len(shape.names), mask)
+            for index, child in enumerate(obj.__dict__.values()):
+                nodes.append(self._known(id(child)) or self.freeze(child, masks[index]))
+            return self.intern_ordered(shape, tuple(nodes))
         if shape := self._named_tuples.get(type(obj)):  # No mask applies to an interned item.
             items = (*map(self._known, map(id, tuple.__iter__(obj))),)
             if node := self._by_content.get((shape, items)):
@@ -225,13 +232,15 @@ class Heap:
             self.trimmed[id(obj)] = obj
         if not self.is_value(shape, children):
             self.visited.append(id(obj))
+            if self._is_plain(shape):
+                self._plain_shapes[shape.cls] = shape
         elif shape.base is tuple and children and not any(self.child_masks(shape, 0, 0)):
             # No item has a mask of its own, so `freeze` can treat the class as it does `tuple`.
             self._shapes[shape.cls] = shape
             self._value_collections.add(shape.cls)
         elif shape.base is tuple and children:
             self._named_tuples[shape.cls] = shape
-        nodes: list[PyObject] = [*map(self._known, map(id, children))]
+        nodes = [*map(self._known, map(id, children))]
         if None in nodes:  # Some children are not interned objects.
             masks = self.child_masks(shape, len(children), mask)
             kept_zeros = self.keeps_zeros
@@ -249,6 +258,18 @@ class Heap:
         if node in self.with_mutable_keys:
             structure.check_keys(obj, shape.base)
         return node
+
+    def _is_plain(self, shape: structure.Shape) -> bool:
+        """Return whether an object of this shape is stored as just its `__dict__`."""
+        cls = shape.cls
+        if (
+            shape.base is not object
+            or cls in self.frames.slots
+            or issubclass(cls, Spec | Component)
+        ):
+            return False
+        has_slots = any(vars(base).get("__slots__") for base in cls.__mro__)
+        return bool(shape.names) and shape.without_caches is shape and not has_slots
 
     def reverse_dicts(self, obj: PyObject, mask: int, skipped: set[int]) -> None:
         """Reverse, in place, the dicts in a thawed object whose order is not stored.

@@ -30,7 +30,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
-from functools import cached_property
+from functools import cached_property, partial, partialmethod
 from operator import attrgetter
 from typing import Final, NoReturn
 
@@ -139,13 +139,6 @@ class _Layout:
         inner = self.components.get(name)
         return inner if inner is not None and type(obj) is inner.lazy else None
 
-    def copied_state(self, obj: PyObject) -> tuple[dict[str, PyObject], dict[str, PyObject]]:
-        """Return the `__getstate__` of a lazy object, whose copy must not thaw its own fields."""
-        state = obj.modelcheck_state
-        names = [name for name, slot in self.slots.items() if state[slot.index] != ABSENT]
-        values = {name: getattr(obj, name) for name in (*names, *self.components)}
-        return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
-
     def forget_fields(self, obj: PyObject) -> None:
         for name, value in [*obj.__dict__.items()]:
             if inner := self.lazy_component(name, value):
@@ -206,14 +199,7 @@ class PythonTierInstances(InstanceFactory):
         self._suffixes = aliasing.SuffixTable([slot.index for slot in slots])
         self.suffix_edits: tuple[tuple[int, Table], ...] = ()
         """The edit of the suffix by the last step to be frozen, if it has touched any sharing."""
-        self._with_extra_order: set[tuple[int, Node]] = set()
-        """The values of fields that keep a dict's order for a local; the next step may drop it."""
-        self._is_separable = memoised(
-            lambda state: (
-                self._with_extra_order.isdisjoint(enumerate(state))
-                and self._suffix_of(state).is_separable(self.heap, state)
-            )
-        )
+        self._is_separable = memoised(partial(self._suffixes.is_separable, self.heap))
         for layout in self._layouts:
             self._make_classes(layout)
         slot_descriptor: PyObject = getattr(self._root.lazy, state_proxies.STATE_ATTRIBUTE)
@@ -239,7 +225,7 @@ class PythonTierInstances(InstanceFactory):
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(name, component, is_root=not path)
         if layout.description.cls.__getstate__ is object.__getstate__:
-            namespace["__getstate__"] = lambda obj: layout.copied_state(obj)  # noqa: PLW0108  # must bind
+            namespace["__getstate__"] = partialmethod(_copied_state, layout)
         layout.lazy = state_proxies.lookalike_subclass(layout.description.cls, namespace)
         if layout.description.cls.__getattribute__ is object.__getattribute__:
             for name in layout.description.fields:
@@ -561,7 +547,7 @@ class PythonTierInstances(InstanceFactory):
                 for slot, obj in fields:
                     if (node := self.heap.freeze(obj, -1)) != nodes[slot.index]:
                         nodes[slot.index] = node
-                        self._with_extra_order.add((slot.index, node))
+                        self._suffixes.with_extra_order.add((slot.index, node))
                 self.writes[:] = [(index, nodes[index]) for index, _ in self.writes]
                 roots = [(slot.index, obj, nodes[slot.index], -1) for slot, obj in fields]
                 return aliasing.find_pattern(self.heap, roots, self.globals.constants)
@@ -674,6 +660,14 @@ class PythonTierInstances(InstanceFactory):
             return self.to_values(tuple(self.frozen_fields(before, instance)))
         except (OutOfBounds, Unfreezable):
             return None
+
+
+def _copied_state(obj: PyObject, layout: _Layout) -> tuple[dict[str, PyObject], ...]:
+    """Return the `__getstate__` of a lazy object, whose copy must not thaw its own fields."""
+    state = obj.modelcheck_state
+    names = [name for name, slot in layout.slots.items() if state[slot.index] != ABSENT]
+    values = {name: getattr(obj, name) for name in (*names, *layout.components)}
+    return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
 
 
 def _component(layout: _Layout, name: str) -> _Layout:

@@ -29,6 +29,7 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
 from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.process_errors import InvalidLocal
@@ -76,8 +77,9 @@ class MethodRunner:
         """Whether the current run is recorded through views."""
         self.effects: list[Effect] | None = None
         """The effects of the current binding's runs, except errors and those that add a suffix."""
-        self.sharers: dict[int, InternedState] = {}
-        """The methods that have led from a state without sharing to one with it, and the first."""
+        self.sharers: set[int] = set()
+        """The methods that have led from a state without sharing to one with it."""
+        self.slow_modes = dict(description.observations.slow_modes)
         self.tie_breakers: dict[Callee, None] = {}
         """The methods whose runs may have broken a tie since this was last cleared."""
         self.selection: tuple[Callee, Selector] | None = None
@@ -165,6 +167,8 @@ class MethodRunner:
     def _note_ties(self, callee: Callee) -> None:
         if self.control.saw_ties or self.instances.heap.has_tied_values:
             self.tie_breakers[callee] = None
+            if self.instances.heap.has_tied_values:
+                self.slow_modes.setdefault(SlowMode.TIES, callee.method.span)
             self.control.saw_ties = False
 
     def domain_error(self, callee: Callee, error: BaseException) -> SpecError:
@@ -228,7 +232,9 @@ class MethodRunner:
         self.chooser.position, self.control.fuel = 0, MAX_ITERATIONS
         arguments = binding.objects
         if not binding.is_reusable:
+            saw_set_order = self.control.saw_set_order  # The method evaluates its guards again.
             arguments = callee.arguments(instance, binding.labels)
+            self.control.saw_set_order = saw_set_order
         callee.function(instance if callee.owner is None else callee.owner(instance), *arguments)
 
     def _run(
@@ -275,7 +281,8 @@ class MethodRunner:
         except BaseException as error:  # noqa: BLE001  # all are evaluation errors
             return StepError(self.locator.describe(error, callee.method.span.path), None)
         if len(after) > len(state or self._blank):
-            self.sharers.setdefault(callee.index, after)
+            self.sharers.add(callee.index)
+            self.slow_modes.setdefault(SlowMode.SHARING, callee.method.span)
         elif self.effects is not None:
             chosen = self.chooser.choices if self.chooser.script else ()
             self.effects.append((chosen, *self._recorder.changes(state or ())))
@@ -410,6 +417,7 @@ class MethodRunner:
             return
         if comparison.order_dependent(self.instances, transitions, others) is None:
             self.needs_mirrors = True
+            self.slow_modes.setdefault(SlowMode.MIRRORS, callee.method.span)
             return
         # Blame the order only if the canonical order gives the same result twice.
         again: list[Transition] = []

@@ -232,8 +232,7 @@ class StepRunner:
 
     def _expand_shadow(self, shadow: InternedState) -> list[Transition]:
         runner = self.runner
-        is_sampled = hash(shadow) % SAMPLE_PERIOD == 0
-        if is_sampled or not runner.instances.tracks_reads(shadow):
+        if hash(shadow) % SAMPLE_PERIOD == 0 or not runner.instances.tracks_reads(shadow):
             return runner.expand(shadow)
         runner.tie_breakers.clear()
         transitions = self._cache.expand(shadow)

@@ -52,6 +52,7 @@ from modelcheck.logs.events import matches
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.description import ParameterDomain, SpecDescription
 from modelcheck.runtime.structure import PyObject
+from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 
 
 def python_tier(description: SpecDescription, module: Module) -> PythonTierRuntime:
@@ -86,6 +87,10 @@ class PythonTierRuntime:
     def method(self, name: str) -> Callable[..., PyObject]:
         """Return a temporal claim, fairness constraint or refinement mapping, with its checks."""
         return self._guarded[name]
+
+    def slowdowns(self) -> tuple[Slowdown, ...]:
+        causes = (Cause(*mode.value, span) for mode, span in self.runner.slow_modes.items())
+        return tuple(Slowdown(cause, (Effect.SLOW_MODE,)) for cause in causes)
 
     def bound_claim(self, claim: Claim) -> BoundClaim:
         return claims.PythonTierClaim(claim, self._methods[claim.name], self.runner)

@@ -1,0 +1,172 @@
+"""Sharing and uses of `self` leave the caches on, and what is still slow is reported."""
+
+from __future__ import annotations
+
+import random
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from support.python_tier import PRELUDE, check, declared_program, depths, spec_with
+
+from modelcheck.compiler.python_tier.declare import declare
+from modelcheck.engines.options import Options
+from modelcheck.engines.python.tier import runs, steps
+from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.report.notes import slowdowns_json
+from modelcheck.runner.drivers import python
+from modelcheck.runner.spec_loading import build_program
+from modelcheck.runtime.slow_modes import SlowMode
+from modelcheck.semantics.results.verdict import Limits
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import NO_SPAN
+
+CELL = "@dataclass;;class Cell:;;     n: int = 0"
+BOX = "class Box(Component):;;     def __init__(self): self.items = [0]"
+HOLDER = "@process;;def hold(self):;;     cell = self.a;;     yield 'held';;     cell.n = 1"
+
+
+@pytest.mark.parametrize(
+    ("start", "step", "extra", "top"),
+    [
+        ("self.a = Lock()", "pass", "", "from modelcheck.components import Lock"),
+        (
+            "self.a = Cell()",
+            "self.a.join([])",
+            "",
+            f"{CELL};;     def join(self, xs): xs.append(self)",
+        ),
+        (
+            "self.a = Cell()",
+            "self.a.show()",
+            "",
+            f"{CELL};;     def show(self): text = f'{{self}}'",
+        ),
+        ("self.a = 0", "types.SimpleNamespace(spec=self).spec.a = 1", "", ""),
+        ("self.a = Cell()", "self.a.x = 1;; del self.a.x", "", CELL),
+        ("self.a, self.b = [], []", "self.b = self.a", "", ""),
+        ("self.a = self.b = []", "require(self.a is self.b);; self.b = []", "", ""),
+        ("self.a = Cell()", "self.a.n = 0", HOLDER, CELL),
+    ],
+)
+def test_steps_do_not_run_again_for_each_value_of_an_unread_field(
+    start: str, step: str, extra: str, top: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.chdir(tmp_path)  # or the package would count as the spec's own modules
+    calls: list[object] = []
+    run = runs.MethodRunner.run_choices
+    monkeypatch.setattr(runs.MethodRunner, "run_choices", lambda *args: calls.append(run(*args)))
+    monkeypatch.setattr(steps, "THOROUGH_RUNS", 1)
+    result = check(spec_with(f"self.unread = oneof(range(100));; {start}", step, extra, top))
+    assert len(calls) < result.statistics.distinct / 2
+
+
+def outcome(text: str, *, is_cached: bool) -> object:
+    """Return the result of a search; without the caches, each run thaws the whole state."""
+    spec = declare(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
+    assert spec.description is not None
+    assert SlowMode.REFLECTION not in spec.description.observations.slow_modes
+    if not is_cached:
+        seen = replace(spec.description.observations, slow_modes={SlowMode.REFLECTION: NO_SPAN})
+        spec = replace(spec, description=replace(spec.description, observations=seen))
+    try:
+        result = python.explore(build_program(spec), Options(Limits(states=150), keep_going=True))
+    except SpecError as error:
+        return [(each.message, each.span) for each in error.diagnostics]
+    return result.statistics.distinct, result.statistics.generated, result.actions, depths(result)
+
+
+def generated_spec(seed: int) -> str:
+    """Return a spec whose actions and processes move, share, compare and mutate cells."""
+    rng = random.Random(seed)  # noqa: S311  # to be repeatable
+    places = ["self.a", "self.b", "self.d[1]", "self.d[2]", "self.box.items[0]"]
+    test = rng.choice(["is", "=="])
+    moves = ["{0} = Cell()", "{0} = Cell(1 - {1}.n)", "{0}, {1} = {1}, {0}", "self.out = {0}.n"]
+    moves += [f"require({{0}} {test} {{1}}); self.out = 2", "self.d[0] = 0", "self.d.pop(0, 0)"]
+    moves += ["self.box = Box()", "{0}, {1} = copy.deepcopy(({0}, {1}))"]
+    share, mutate = "{0} = {1}", "{0}.n = 1 - {0}.n"
+    risky = rng.choice([[share], [mutate], [share, mutate]])
+    lines = [
+        x.format(*rng.sample(places, 2)) for x in rng.choices(risky, k=2) + rng.sample(moves, 4)
+    ]
+    extra = [f"@action;;def act_{n}(self): {line}" for n, line in enumerate(lines[1:])]
+    first, second, third = rng.sample(places, 3)
+    extra.append(f"@invariant;;def apart(self): return not ({first} {test} {second} and self.out)")
+    if share not in risky or rng.random() < 0.5:
+        use = rng.choice(risky).format(*rng.sample(["cell", third], 2))
+        body = [f"cell = {first} if k else {second}", "yield 'held'", "require(not cell.n)", use]
+        extra.append(";;     ".join(["@process(range(2));;def hold(self, k):", *body]))
+    start = "self.a, self.b, self.d, self.out = Cell(), Cell(), {2: Cell(), 1: Cell()}, 0"
+    cell = CELL.replace("@dataclass", f"@dataclass(eq={rng.random() < 0.7})")
+    top = f"{cell};;{BOX.replace('[0]', '[Cell()]')}"
+    return spec_with(f"{start};; self.box = Box()", lines[0], ";;".join(extra), top)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_the_caches_change_no_result_of_a_spec_with_sharing(seed: int) -> None:
+    text = generated_spec(seed)
+    assert outcome(text, is_cached=True) == outcome(text, is_cached=False)
+
+
+@pytest.mark.parametrize(
+    ("start", "step", "use"),
+    [
+        ("self.a = {}", "self.a[oneof([1, 2])] = 0", "self.out = [*held]"),
+        ("self.a = {}", "self.a[oneof([1, 2])] = 0;; self.out = [*self.a]", "held.pop(1, 0)"),
+        ("self.a = Counter()", "self.a[0] = 1", "held[0] = 0"),
+        (
+            "self.a = Cell();; self.b = {self.a, Cell()}",
+            "self.out = oneof(self.b) is self.a",
+            "self.a = Cell()",
+        ),
+        ("self.a = TABLE", "self.a = []", "self.out = len(held)"),
+        ("self.a = TABLE", "self.a = []", "held.append(1)"),
+    ],
+)
+def test_the_caches_respect_the_orders_and_ties_of_held_objects(
+    start: str, step: str, use: str
+) -> None:
+    hold = f"@process;;def hold(self):;;     held = self.a;;     yield 'held';;     {use}"
+    top = "TABLE = [0];;class Cell: ..."
+    text = spec_with(f"self.out, self.unread = None, oneof(range(3));; {start}", step, hold, top)
+    assert outcome(text, is_cached=True) == outcome(text, is_cached=False)
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        "copy.copy(self).f[0] = 1",
+        "copy.copy(self.box).items[0] = 1",
+        "self.f[0] = 1;; other = copy.deepcopy(self);; other.f[0] += 1;; self.n = other.f[0]",
+        "self.n = [self][0].__class__.n + 1",
+    ],
+)
+def test_a_copy_and_the_class_of_a_lazy_instance_behave_as_in_cpython(step: str) -> None:
+    claim = "@invariant;;def zero(self): return self.f[0] + self.box.items[0] + self.n == 0"
+    text = spec_with("self.f = [0];; self.box = Box()", step, f"n: int = 0;;{claim}", BOX)
+    assert depths(check(text)) == {"zero": 1}
+
+
+@pytest.mark.parametrize(
+    ("mode", "step", "line"),
+    [
+        (SlowMode.REFLECTION, "self.b = len(vars(self))", "vars"),
+        (SlowMode.REFLECTION, "del self.b;; self.b = 1", "del"),
+        (SlowMode.IDENTITY, "require(self.a is not self.b)", "is not"),
+        (SlowMode.FROZEN_WRITES, "object.__setattr__(self, 'b', 1)", "__setattr__"),
+        (SlowMode.PACKAGE, "import pluggy", "import"),
+        (SlowMode.SHARING, "self.b = self.a", "def step"),
+        (SlowMode.MIRRORS, "self.a = {k: 0 for k in {1, 2}};; list(self.a)", "def step"),
+        (SlowMode.TIES, "self.b = {0: 1, 1: 1.0}", "def step"),
+    ],
+)
+def test_a_long_search_names_the_line_of_a_slow_mode(
+    mode: SlowMode, step: str, line: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = spec_with("self.a, self.b = [], []", step)
+    program = declared_program(text)
+    assert not slowdowns_json(python.explore(program))
+    monkeypatch.setattr(python, "_MIN_SLOW_STATES", 1)
+    (slowdown,) = python.explore(program).slowdowns
+    assert (slowdown.cause.reason, slowdown.cause.help) == mode.value
+    assert line in (PRELUDE + text).splitlines()[slowdown.cause.span.line - 1]
