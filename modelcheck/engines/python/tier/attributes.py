@@ -32,7 +32,7 @@ from modelcheck.runtime.structure import PyObject, Shape, decompose
 
 _MAX_DEPTH: Final = 8
 """A value at the end of a path of this length is read in full, which bounds all recursion here."""
-_MAX_ANSWERS: Final = 1 << 12
+_MAX_ANSWERS: Final = 1 << 13
 _UNREAD: Final = object()
 _CONTAINERS: Final = {cls: decompose(cls())[0] for cls in (dict, list, deque)}
 _WHOLE_OBJECT: Final = frozenset({"__dict__", "__getstate__", "__reduce__", "__reduce_ex__"})
@@ -70,8 +70,8 @@ class _Place:
             return describe(node)
 
         self.field, self.path = field, path
-        self.whole: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, int))
-        self.outline: Probe = field, lru_cache(_MAX_ANSWERS)(partial(answer, outlines[len(path)]))
+        self.whole: Probe = field, memoised(partial(answer, int), _MAX_ANSWERS)
+        self.outline: Probe = field, memoised(partial(answer, outlines[len(path)]), _MAX_ANSWERS)
         self.unchanged = _Patched(path, ())
         self.child: Callable[[int], _Place] = cache(partial(_Place, heap, outlines, field, *path))
 
@@ -134,7 +134,7 @@ class AttributeRecorder:
 
     def has_ghosts(self, node: Node) -> bool:
         """Return whether a field with this value is recorded by attribute."""
-        return self._outlines[0](node) < 0
+        return self._heap.has_objects and self._outlines[0](node) < 0
 
     def _is_plain(self, shape: Shape) -> bool:
         """Return whether objects of this shape can be ghosts."""

@@ -71,13 +71,14 @@ class _ClaimCache(ReadCache[PyObject]):
         """The results in states with sharing."""
         return _ClaimCache()
 
-    def count_miss(self) -> None:
-        """Switch ghosts off for good after a trial with fewer hits than misses."""
+    def count_miss(self) -> bool:
+        """Return whether to use ghosts: never again after a trial with fewer hits than misses."""
         self._misses += 1
         if self._misses == _TRIAL_MISSES and self.uses_ghosts:
             if self.hits < self._misses:
                 self.uses_ghosts, self.root = False, None
             self.hits = self._misses = 0
+        return self.uses_ghosts
 
 
 class _FormulaCaches(NamedTuple):
@@ -105,8 +106,8 @@ class ClaimGuard:
         context, reads = current_run.get(), self._instances.reads
         queries = getattr(context, "queries", None)
         reads.clear()
-        cache.count_miss()
-        result = self.run(view, evaluate, uses_ghosts=cache.uses_ghosts)
+        uses_ghosts = self._instances.heap.has_objects and cache.count_miss()
+        result = self.run(view, evaluate, uses_ghosts=uses_ghosts)
         # After `old`, `happened` or `possible`, the result depends on more than `reads`.
         if queries is not None and queries == getattr(context, "queries", None):
             reads[:0] = self._instances.group_probes(view.modelcheck_state, reads)

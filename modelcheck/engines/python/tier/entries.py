@@ -51,21 +51,21 @@ Table: TypeAlias = Callable[[Node], int]
 class _Memo(dict[_K, _V], Generic[_K, _V]):
     """A dict that computes a missing value, so that a hit runs no Python code."""
 
-    __slots__ = ("_function",)
+    __slots__ = ("_function", "_size")
 
-    def __init__(self, function: Callable[[_K], _V]) -> None:
-        self._function = function
+    def __init__(self, function: Callable[[_K], _V], size: int) -> None:
+        self._function, self._size = function, size
 
     def __missing__(self, key: _K) -> _V:
-        if len(self) >= _MAX_MEMO_SIZE:
+        if len(self) >= self._size:
             self.clear()
         result = self[key] = self._function(key)
         return result
 
 
-def memoised(function: Callable[[_K], _V]) -> Callable[[_K], _V]:
+def memoised(function: Callable[[_K], _V], size: int = _MAX_MEMO_SIZE) -> Callable[[_K], _V]:
     """Return a function that remembers its recent results, in less memory than `lru_cache`."""
-    return _Memo(function).__getitem__
+    return _Memo(function, size).__getitem__
 
 
 class Operation(IntEnum):

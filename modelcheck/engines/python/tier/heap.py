@@ -77,6 +77,9 @@ class _Thawers(dict[Node, Callable[[], PyObject]]):
 class Heap:
     """The table of nodes.  Immutable objects are interned, and then recognised by identity."""
 
+    has_objects = False
+    """Whether some node is a mutable instance of a class."""
+
     def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
         self.control = description.control
         self._order_mask, self._owner_paths = description.order_mask, owner_paths
@@ -234,6 +237,7 @@ class Heap:
             self.visited.append(id(obj))
             if self._is_plain(shape):
                 self._plain_shapes[shape.cls] = shape
+            self.has_objects |= shape.base is object
         elif shape.base is tuple and children and not any(self.child_masks(shape, 0, 0)):
             # No item has a mask of its own, so `freeze` can treat the class as it does `tuple`.
             self._shapes[shape.cls] = shape
