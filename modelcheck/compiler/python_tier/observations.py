@@ -101,6 +101,9 @@ def find_observations(
         SlowMode.FROZEN_WRITES: source_analyses.frozen_writes(nodes),
         SlowMode.PACKAGE: imports,
     }
+    raw_accesses = [*filter(source_analyses.bypasses_attribute_lookup, nodes)]
+    if not causes[SlowMode.REFLECTION]:  # which costs more, and may name the same line
+        causes[SlowMode.RAW_ACCESS] = raw_accesses
     slow_modes = {
         mode: module.source.line_span(min(getattr(node, "lineno", 1) for node in own))
         for mode, found in causes.items()
@@ -114,9 +117,7 @@ def find_observations(
         compares_identities=is_partial or SlowMode.IDENTITY in slow_modes,
         inspecting_classes=inspecting,
         writes_frozen_objects=bool(is_partial or inspecting or causes[SlowMode.FROZEN_WRITES]),
-        bypasses_attribute_lookup=is_partial
-        or "" in inspecting
-        or any(map(source_analyses.bypasses_attribute_lookup, nodes)),
+        bypasses_attribute_lookup=is_partial or "" in inspecting or bool(raw_accesses),
         reads_decimal_flags=is_partial or source_analyses.names_attribute(nodes, "flags"),
         has_default_dicts=analysis.has_default_dicts,
         lookup_tables=source_analyses.find_lookup_tables(all_trees, effects)

@@ -17,7 +17,10 @@ from modelcheck.loader.syntax.traversal import named_assignments, walk
 _ENUMERATIONS: Final = frozenset({"Symmetric", "Ordered", "Enum", "IntEnum", "StrEnum"})
 
 _CONSTRUCTORS: Final = frozenset({"__init__", "__post_init__"})
-_RAW_READERS: Final = {"__getattribute__", "__getstate__", "getattr_static", "getmembers_static"}
+_RAW_READERS: Final = {
+    *("__getattribute__", "__getstate__", "getattr_static", "getmembers_static"),
+    "runtime_checkable",  # From Python 3.12, `isinstance` then calls `getattr_static`.
+}
 _WRITERS: Final = frozenset({"__setattr__", "__delattr__", "__setstate__", *_CONSTRUCTORS})
 _FACTORIES: Final = frozenset({"set", "frozenset", "list", "tuple", "dict", "int", "bool", "str"})
 _READERS: Final = frozenset({"len", "bool", "all", "any", "sum", "sorted", "oneof"}) | _FACTORIES
@@ -134,14 +137,16 @@ def names_attribute(nodes: Sequence[ast.AST], name: str) -> bool:
 
 
 def bypasses_attribute_lookup(node: ast.AST) -> bool:
-    """Return whether a node may read an object's storage directly, or replace it or its class."""
+    """Return whether a node may see an object's storage or lifetime, or replace its class."""
     match node:
         case ast.Attribute(attr=name, ctx=ast.Load()):
             return name in _RAW_READERS
         case ast.Attribute(attr=name) | ast.Constant(value=str(name)):
             return name in _RAW_READERS or name in {"__class__", "__dict__"}
         case ast.alias(name=name) | ast.ImportFrom(module=name):
-            return name in _RAW_READERS or name in {"gc", "ctypes"}
+            return name in _RAW_READERS or name in {"gc", "ctypes", "weakref"}
+        case ast.Name(id="eval" | "exec" | "runtime_checkable"):
+            return True
         case _:
             return False
 

@@ -118,12 +118,15 @@ class AttributeRecorder:
 
     def stop(self) -> None:
         """End the recording and restore the classes.  Requires: no ghost is used afterwards."""
-        self.instance = None
+        # In this order, `read_everything` can finish the job after an interrupt at any point.
         if self.opened:
-            while self._hooked:
-                type.__delattr__(self._hooked.pop(), "__getattribute__")
-            for table in self.opened, self.templates, self._ghosts, self._containers, self._answers:
+            for cls in self._hooked:
+                if "__getattribute__" in vars(cls):
+                    type.__delattr__(cls, "__getattribute__")
+            self._hooked.clear()
+            for table in self.templates, self._ghosts, self._containers, self._answers, self.opened:
                 table.clear()
+        self.instance = None
 
     def read_everything(self) -> None:
         """End the recording so that the run's objects can outlive it."""
@@ -215,8 +218,8 @@ class AttributeRecorder:
         cls = origin.shape.cls
         if origin.attributes:
             if cls not in self._hooked:
-                type.__setattr__(cls, "__getattribute__", self._hook)
                 self._hooked.add(cls)
+                type.__setattr__(cls, "__getattribute__", self._hook)
             obj, attributes = object.__new__(cls), origin.placeholders.copy()
             object.__setattr__(obj, "__dict__", attributes)
             self._ghosts[id(obj)] = origin, attributes, obj

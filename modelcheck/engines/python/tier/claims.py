@@ -17,8 +17,8 @@ under a tracer.  For example, `return self.queue.pop() > 0` leaves `queue` with 
 the state has.  The guard resets the view, and traces the claim up to the line that changes it.
 
 A pure claim is a function of the fields and attributes that it reads, and is memoised by them in a
-`ReadCache`.  A claim that reads only `x` normally runs once for each value of `x`, and a hit is not
-checked.  Step invariants, and evaluations that call `old`, `happened` or `possible`, depend on more
+`ReadCache`.  A claim that reads only `x` normally runs once for each value of `x`, and on a sample
+of hits.  Step invariants, and evaluations that call `old`, `happened` or `possible`, depend on more
 and are not memoised.  Neither is an evaluation that reads every field, or one on an eager instance.
 """
 
@@ -65,6 +65,16 @@ class _ClaimCache(ReadCache[PyObject]):
 
     uses_ghosts = True
     _misses = 0
+    next_sample = _period = SAMPLE_PERIOD
+    """The value of `hits` from which a hit is due to be checked."""
+
+    def take_sample(self) -> bool:
+        """Return whether to check the last hit.  The intervals grow."""
+        if self.hits < self.next_sample:
+            return False
+        self._period += SAMPLE_PERIOD
+        self.next_sample = self.hits + self._period
+        return True
 
     @cached_property
     def with_suffix(self) -> _ClaimCache:
@@ -77,6 +87,7 @@ class _ClaimCache(ReadCache[PyObject]):
         if self._misses == _TRIAL_MISSES and self.uses_ghosts:
             if self.hits < self._misses:
                 self.uses_ghosts, self.root = False, None
+            self.next_sample -= self.hits
             self.hits = self._misses = 0
         return self.uses_ghosts
 
@@ -113,6 +124,12 @@ class ClaimGuard:
             reads[:0] = self._instances.group_probes(view.modelcheck_state, reads)
             cache.put(view.modelcheck_state, reads, result)
         return result
+
+    def check_hit(self, view: PyObject, evaluate: Callable[[], PyObject], cached: PyObject) -> None:
+        """Reject the spec unless an evaluation without ghosts agrees with the cache."""
+        self._runner.output.is_muted = True
+        if _verdict(self.run(view, evaluate)) != _verdict(cached):
+            raise SpecError(errors.Nondeterminism(self._method.name, span=self._method.span))
 
     def _with_ghosts(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
         """Return `evaluate()`, recorded by attribute, and leave no ghost in `view`."""
@@ -349,7 +366,8 @@ class PythonTierClaim(BoundClaim):
         """The results of `find_bindings`, indexed by `truth`."""
 
     def has_no_bindings(self, state: InternedState, /, *, truth: bool) -> bool:
-        return len(state) == self._runner.instances.size and self._caches[truth].get(state) == []
+        cache, size = self._caches[truth], self._runner.instances.size
+        return len(state) == size and cache.hits < cache.next_sample and cache.get(state) == []
 
     def is_true_in(self, view: PyObject) -> bool:
         outcomes = self.find_bindings(view, truth=True)
@@ -367,6 +385,8 @@ class PythonTierClaim(BoundClaim):
             view = instances.instance_over(state)
             evaluate = partial(self._evaluate, view, truth)
             outcomes = self._guard.run_and_store(view, evaluate, cache)
+        elif cache.take_sample():
+            self._guard.check_hit(view, partial(self._evaluate, view, truth), outcomes)
         return outcomes
 
     def _evaluate(self, view: PyObject, truth: bool) -> list[ClaimWitness]:
@@ -486,6 +506,8 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
             # Another condition may have thawed fields, whose reads would go unrecorded.
             instances.forget_fields(view)
             result = guard.run_and_store(view, lambda: _truth(condition()), cache)
+        elif cache.take_sample():
+            guard.check_hit(view, lambda: _truth(condition()), result)
         return result
 
     def with_guards(claim: PyObject, view: PyObject, caches: Iterator[_ClaimCache]) -> PyObject:

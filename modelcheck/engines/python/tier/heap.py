@@ -80,7 +80,7 @@ class Heap:
     has_objects = False
     """Whether some node is a mutable instance of a class."""
 
-    def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:
+    def __init__(self, description: SpecDescription, owner_paths: Sequence[str]) -> None:  # noqa: PLR0915  # only declares tables
         self.control = description.control
         self._order_mask, self._owner_paths = description.order_mask, owner_paths
         self._compares_identities = description.observations.compares_identities
@@ -105,6 +105,8 @@ class Heap:
         """The shape and children of each node that is not a leaf."""
         self.with_identity: set[Node] = set()
         """The nodes that contain an object that `==` compares by identity."""
+        self.with_components: set[Node] = set()
+        """The nodes that contain a reference to a component."""
         self.has_unordered_dicts = False
         """Whether the order of some dict has been dropped."""
         self.has_tied_values = False
@@ -407,6 +409,8 @@ class Heap:
             node = self._last_node = self._last_node + 1
         if shape.has_identity or not self.with_identity.isdisjoint(children):
             self.with_identity.add(node)
+        if self.with_components and not self.with_components.isdisjoint(children):
+            self.with_components.add(node)
         if not is_flat and (shape.is_set or shape.is_mapping):
             count = len(children) - len(shape.names)
             keys = children[: count // 2] if shape.is_mapping else children[:count]
@@ -456,6 +460,8 @@ class Heap:
         find = attrgetter(f"root.{path}" if path else "root")
         node = self._by_content[path] = self._add(partial(find, self), (_REFERENCE_RANK, path))
         self._values[node] = Atom("self", f"self.{path}" if path else "self", node)
+        if path:
+            self.with_components.add(node)
         return node
 
     def _add(self, thaw: Callable[[], PyObject], key: Place) -> Node:

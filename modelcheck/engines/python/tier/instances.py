@@ -223,7 +223,7 @@ class PythonTierInstances(InstanceFactory):
         for name, slot in layout.slots.items():
             namespace[name] = _LazyField(self, slot, layout, is_root=not path)
         for name, component in layout.components.items():
-            namespace[name] = _LazyComponent(name, component, is_root=not path)
+            namespace[name] = _LazyComponent(self, name, component)
         if layout.description.cls.__getstate__ is object.__getstate__:
             namespace["__getstate__"] = partialmethod(_copied_state, layout)
         layout.lazy = state_proxies.lookalike_subclass(layout.description.cls, namespace)
@@ -294,6 +294,15 @@ class PythonTierInstances(InstanceFactory):
             skipped.update(id(thawer.thaw(x.place)) for x in suffix.pattern if self.is_reference(x))
             for slot, obj in self._thawed_fields(self._root, instance):
                 self.heap.reverse_dicts(obj, slot.mask, skipped)
+
+    def thaw_references(self, instance: PyObject) -> None:
+        """Thaw the fields that refer to components, so that they keep one that is then replaced."""
+        refers, state = self.heap.with_components.__contains__, instance.modelcheck_state
+        self.reads += [(index, refers) for index in range(self.size)]
+        if fields := [index for index in range(self.size) if refers(state[index])]:
+            self.attributes.read_everything()
+            self._thaw_fields(instance, fields)
+            self.reads += range(self.size)  # A lazy component that stays behind holds the state.
 
     def _thaw_fields(self, instance: PyObject, fields: Iterable[int]) -> None:
         for index in fields:
@@ -732,14 +741,23 @@ class _LazyField:
 
 
 class _LazyComponent:
-    """A non-data descriptor that creates a component over its owner's state."""
+    """A descriptor that creates a component over its owner's state."""
 
-    def __init__(self, name: str, layout: _Layout, *, is_root: bool) -> None:
-        self._name, self._layout, self._is_root = name, layout, is_root
+    def __init__(self, instances: PythonTierInstances, name: str, layout: _Layout) -> None:
+        self._instances, self._name, self._layout = instances, name, layout
+        self._is_root = layout.description.path == name
+
+    def __set__(self, instance: PyObject, component: PyObject) -> None:
+        root = instance if self._is_root else getattr(instance, _ROOT_ATTRIBUTE, None)
+        if root is not None:  # A copy of a component has none.
+            self._instances.thaw_references(root)
+        instance.__dict__[self._name] = component
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
             return self
+        if self._name in instance.__dict__:
+            return instance.__dict__[self._name]
         component: PyObject = object.__new__(self._layout.lazy)
         component.modelcheck_state = instance.modelcheck_state
         component.modelcheck_root = instance if self._is_root else instance.modelcheck_root

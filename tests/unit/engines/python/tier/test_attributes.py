@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import suppress
 from random import Random
 
 import pytest
@@ -13,11 +15,12 @@ from support.python_tier import check, declared_program, depths, rejection, spec
 from modelcheck.engines.model import target_states
 from modelcheck.engines.python.tier import claims
 from modelcheck.engines.python.tier.attributes import AttributeRecorder
-from modelcheck.engines.python.tier.bindings import Callee
+from modelcheck.engines.python.tier.bindings import Callee, ReadCache
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import SpecError
 
 BOX = "@dataclass;;class Box:;;     a: int = 0;;     b: int = 0"
 BOXES = "self.f, self.out, self.unread = Box(oneof([0, 1]), oneof(range(20))), None, 0"
@@ -133,6 +136,8 @@ def test_a_claim_that_seldom_hits_stops_using_ghosts(monkeypatch: pytest.MonkeyP
         ("match self.f:;;     case Box(_, b): self.out = b", ""),
         ("box, self.f = self.f, Box();; self.out = lambda: box", ""),
         ("raise ValueError(self.f)", ""),
+        ("self.out = eval('object.__getattribute__(self.f, name)', locals(), {'name': 'b'})", ""),
+        ("ref = weakref.ref(self.f);; self.f = Box();; self.out = not ref()", ";;import weakref"),
     ],
 )
 def test_no_way_to_an_attribute_goes_unrecorded(step: str, more: str) -> None:
@@ -169,3 +174,70 @@ def test_a_bound_on_an_attribute_is_checked() -> None:
     top = BOX.replace("a: int", "a: Annotated[int, Interval(ge=0, le=2)]")
     result = check(spec_with(BOXES, "self.f.a += 1", "f: Box", top))
     assert [*depths(result).values()] == [2]
+
+
+def test_a_protocol_sees_that_an_attribute_is_none() -> None:
+    top = f"{BOX};;import typing;;@typing.runtime_checkable;;class HasC(typing.Protocol):"
+    top += ";;     def c(self): ..."
+    text = spec_with(f"{BOXES};; self.f.c = None", "self.out = isinstance(self.f, HasC)", top=top)
+    assert compare_views(declared_program(text), 2) == 2
+
+
+@pytest.mark.usefixtures("without_samples")
+@pytest.mark.parametrize("first", ["pass", "self.f.b = 1"])
+@pytest.mark.parametrize("reference", ["self.part", "oneof([Box(), self.part])"])
+def test_a_reference_to_a_replaced_component_keeps_the_old_one(first: str, reference: str) -> None:
+    top = f"{BOX};;class Part(Component):;;     def __init__(self, a): self.a = a"
+    start = f"self.part, self.unread = Part(0), oneof([0, 1]);; self.f = Box({reference})"
+    claim = "@invariant;;def is_old(self): return self.f.a.a == 0"
+    text = spec_with(start, f"{first};; self.part = Part(1)", claim, top)
+    assert not depths(check(text))
+    compare_views(declared_program(text), 10)
+
+
+@pytest.mark.parametrize(
+    "claim",
+    [
+        "@invariant;;def low(self): return self.f.b < 20",
+        "@temporal;;def low(self): return always(lambda: self.f.b < 20)",
+    ],
+)
+def test_the_sample_of_hits_reveals_a_dropped_read_of_a_claim(
+    claim: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    put = ReadCache[object].put
+    monkeypatch.setattr(
+        "modelcheck.engines.python.tier.claims._ClaimCache.put",
+        lambda cache, state, _, result: put(cache, state, [], result),
+    )
+    with pytest.raises(SpecError, match="`low` gives different results"):
+        check(spec_with("self.f = Box()", "self.f.b = (self.f.b + 1) % 99", claim, BOX))
+
+
+@pytest.mark.parametrize("method", ["_thaw", "stop"])
+def test_a_class_is_restored_after_an_interrupt_at_any_line_of_the_recorder(method: str) -> None:
+    text = spec_with("self.f, self.unread = Box(oneof(range(40))), 0", "self.f.a += 1", top=BOX)
+    runtime: PyObject = declared_program(text).runtime
+    steps, code = runtime.steps, getattr(AttributeRecorder, method).__code__
+    states = [*target_states(steps.transitions(None))]
+
+    def interrupt(frame: PyObject, *_: object) -> PyObject:
+        nonlocal remaining
+        if frame.f_code is not code:
+            return None
+        remaining -= 1
+        if remaining == 0:
+            raise KeyboardInterrupt
+        return interrupt
+
+    for count in range(1, 30):
+        remaining, tracer = count, sys.gettrace()
+        sys.settrace(interrupt)
+        try:
+            with suppress(KeyboardInterrupt):
+                steps.transitions(states[count])
+        finally:
+            sys.settrace(tracer)
+        assert [*target_states(steps.transitions(states[0], is_replay=True))] == [states[1]]
+        box = steps.runner.instances.instance_over(states[0]).f
+        assert "__getattribute__" not in vars(type(box))

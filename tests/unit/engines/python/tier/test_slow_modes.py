@@ -154,6 +154,7 @@ def test_a_copy_and_the_class_of_a_lazy_instance_behave_as_in_cpython(step: str)
         (SlowMode.REFLECTION, "del self.b;; self.b = 1", "del"),
         (SlowMode.IDENTITY, "require(self.a is not self.b)", "is not"),
         (SlowMode.FROZEN_WRITES, "object.__setattr__(self, 'b', 1)", "__setattr__"),
+        (SlowMode.RAW_ACCESS, "import gc", "import"),
         (SlowMode.PACKAGE, "import pluggy", "import"),
         (SlowMode.SHARING, "self.b = self.a", "def step"),
         (SlowMode.MIRRORS, "self.a = {k: 0 for k in {1, 2}};; list(self.a)", "def step"),
