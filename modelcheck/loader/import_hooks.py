@@ -305,10 +305,11 @@ class _UserModuleFinder(MetaPathFinder):
             return None
         name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
         earlier = self._earlier.get(fullname)
+        is_checker = fullname.startswith("modelcheck.")  # It may be under the spec's folder.
         if (
             user_modules.is_component_module(fullname)
             or values is not None
-            or user_modules.is_in_folder(self._folder, file)
+            or (user_modules.is_in_folder(self._folder, file) and not is_checker)
         ):
             spec.loader = _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
         elif not user_modules.is_user_module(fullname, file):
