@@ -27,6 +27,7 @@ from modelcheck.report.text import check
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.progress_log import PythonTierStart, show_sharded_progress
 from modelcheck.runner.spec_loading import RejectedSpec
+from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls
@@ -153,8 +154,10 @@ class Reporter:
 
     def _report_outcome(self, outcome: Outcome) -> None:
         self.writer.save(outcome)
-        for note in (*result_notes(outcome), check.unused_parameters_text(outcome)):
-            self.print_note_once(note)
+        has_slow_mode = any(Effect.SLOW_MODE in entry.effects for entry in outcome.result.slowdowns)
+        for note in result_notes(outcome):
+            self.print_note_once(self._wrap_note(note) if has_slow_mode else note)
+        self.print_note_once(check.unused_parameters_text(outcome))
         self._print_warnings(outcome)
         self._print_outcome(outcome)
         if self.locates_failures:

@@ -266,3 +266,14 @@ def test_the_api_returns_the_verdict_and_the_note() -> None:
     assert result.claims["within_limit"].verdict == "violated"
     assert [(each.code, each.line) for each in result.not_compiled] == [("MC203", 23)]
     assert PLACE in str(result.note)
+
+
+def test_the_note_on_a_slow_mode_is_wrapped(
+    capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr("modelcheck.runner.drivers.python._MIN_SLOW_STATES", 1)
+    Path("bank.py").write_text(SPEC.replace('"""Send a request."""', "vars(self)"), "utf-8")
+    _, _, err = mc("check bank.py::Bank", capfd)
+    (line,) = (line for line in err.splitlines() if "is slowed" in line)
+    assert len(line) <= 80
