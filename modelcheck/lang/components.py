@@ -31,7 +31,8 @@ class Component:
         """Create a component with its own copy of the data attributes of its class."""
         component = super().__new__(cls)
         names = (name for each in cls.__mro__ for name in vars(each) if not name.startswith("__"))
-        assign_defaults(component, (name for name in names if is_data(getattr(cls, name))))
+        present = (name for name in names if hasattr(cls, name))  # A descriptor may raise.
+        assign_defaults(component, (name for name in present if is_data(getattr(cls, name))))
         return component
 
     def has_claim(self, name: str) -> bool:  # for overriding

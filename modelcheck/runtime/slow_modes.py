@@ -6,7 +6,7 @@ from enum import Enum
 class SlowMode(Enum):
     """Each value is a reason and a rewrite."""
 
-    REFLECTION = "this may use all fields at once, so no step is memoised", "name the fields"
+    REFLECTION = "this may use all fields at once, so no step is memoised", "do without it"
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
     IDENTITY = "a test of identity makes each step copy its records", "compare a key with `==`"
     FROZEN_WRITES = "this may change frozen records, so each step copies them", "use `replace`"

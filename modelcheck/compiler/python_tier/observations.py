@@ -54,7 +54,14 @@ _KNOWN_PACKAGES: Final = (
 )
 """Like the standard library, they neither compare identities nor change frozen objects."""
 _LIBRARY: Final = "modelcheck.components."
-_RAW_FUNCTIONS: Final = ("delattr", "__delattr__", "dir", "getmembers")
+_PLAIN_MODULES: Final = (
+    *("__future__", "abc", "array", "bisect", "collections", "contextlib", "copy", "dataclasses"),
+    *("datetime", "decimal", "enum", "fractions", "functools", "hashlib", "heapq", "io", "json"),
+    *("itertools", "math", "numbers", "operator", "os", "pathlib", "queue", "random", "re", "sys"),
+    *("statistics", "string", "struct", "threading", "time", "types", "typing", "uuid", "warnings"),
+)
+"""These reach the attributes of an argument only by name or by copying, except `_RAW_FUNCTIONS`."""
+_RAW_FUNCTIONS: Final = ("delattr", "__delattr__", "dir", "update_wrapper")
 _ACCESS_HOOKS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__getstate__")
 _ORDER_FREE_MODULES: Final = frozenset(
     f"modelcheck.guarantees.{name}"
@@ -80,7 +87,7 @@ def find_observations(
     all_trees = [*trees, *(module.tree for module in external)]
     effects = EffectAnalysis([node for tree in all_trees for node in walk(tree)])
     nodes = effects.nodes
-    imports = _unknown_imports(nodes, modules)
+    imports = _unknown_imports(nodes, modules, sys.stdlib_module_names)
     is_partial = bool(imports)
     analysis = _OrderAnalysis(trees, nodes)
     for module, tree in zip(local, trees, strict=True):
@@ -92,11 +99,12 @@ def find_observations(
     inspections = source_analyses.inspections(nodes)
     inspecting = frozenset(inspections.values())
     is_reflective = "" in inspecting or analysis.is_reflective()
-    escapes = analysis.escapes if is_partial else set[ast.AST]()
+    reflections: list[ast.AST] = []
+    if is_reflective:
+        reflections += [*inspections, *_raw_uses(nodes, root)]
+        reflections += _unknown_imports(nodes, modules, _PLAIN_MODULES)
     causes = {
-        SlowMode.REFLECTION: [*inspections, *_raw_uses(nodes, root, escapes)]
-        if is_reflective
-        else [],
+        SlowMode.REFLECTION: reflections,
         SlowMode.IDENTITY: source_analyses.identity_tests(nodes, local, external),
         SlowMode.FROZEN_WRITES: source_analyses.frozen_writes(nodes),
         SlowMode.PACKAGE: imports,
@@ -128,27 +136,32 @@ def find_observations(
     )
 
 
-def _raw_uses(
-    nodes: Sequence[ast.AST], owner: ObjectDescription, escapes: set[ast.AST]
-) -> Iterator[ast.AST]:
+def _raw_uses(nodes: Sequence[ast.AST], owner: ObjectDescription) -> Iterator[ast.AST]:
     """Yield what, besides `vars`, may tell that the spec or a component thaws fields on demand."""
     classes = {x.__name__ for x in owner.cls.__mro__ if not x.__module__.startswith(_LIBRARY)}
     names = {*owner.fields, *owner.hidden, *owner.components}
     for node in nodes:
         if isinstance(node, ast.ClassDef) and node.name in classes:
-            yield from escapes.intersection(walk(node))
             yield from (x for x in node.body if getattr(x, "name", "") in _ACCESS_HOOKS)
         elif isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Del):
             if node.attr in names or node.attr.startswith("__"):  # A private name is mangled.
                 yield node
-        elif last_name(node) in _RAW_FUNCTIONS or source_analyses.bypasses_attribute_lookup(node):
+        elif _names_raw_access(node) or source_analyses.bypasses_attribute_lookup(node):
             yield node
     for component in owner.components.values():
-        yield from _raw_uses(nodes, component, escapes)
+        yield from _raw_uses(nodes, component)
 
 
-def _unknown_imports(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) -> list[ast.AST]:
-    """Return the imports of installed packages, whose source is not analysed."""
+def _names_raw_access(node: ast.AST) -> bool:
+    if isinstance(node, ast.Constant) and isinstance(node.value, str):
+        return ".__dict__" in node.value  # a path for `attrgetter` or `format`
+    return (node.name if isinstance(node, ast.alias) else last_name(node)) in _RAW_FUNCTIONS
+
+
+def _unknown_imports(
+    nodes: Sequence[ast.AST], modules: Sequence[UserModule], trusted: Iterable[str]
+) -> list[ast.AST]:
+    """Return the imports of code that is not analysed, `trusted` or a known package."""
     blocks = (
         node
         for node in nodes
@@ -159,7 +172,7 @@ def _unknown_imports(nodes: Sequence[ast.AST], modules: Sequence[UserModule]) ->
         x: x.module or "" for x in nodes if isinstance(x, ast.ImportFrom) and not x.level
     }
     names |= {x: x.name for node in nodes if isinstance(node, ast.Import) for x in node.names}
-    known = {*sys.stdlib_module_names, *_KNOWN_PACKAGES}
+    known = {*trusted, *_KNOWN_PACKAGES}
     known.update(module.name.partition(".")[0] for module in modules)
     return [node for node, name in names.items() if name.partition(".")[0] not in known]
 
@@ -169,8 +182,6 @@ class _OrderAnalysis(EffectAnalysis):
         super().__init__([node for tree in trees for node in walk(tree)])
         self.trees = trees
         self.masks: dict[_Variable, int] = {}
-        self.escapes: set[ast.AST] = set()
-        """The uses of `self` as a whole, which may hand it to code that is not analysed."""
         self.order_free: set[ast.AST] = set()
         self.scope: ast.AST | None = None
         self.scopes: dict[ast.FunctionDef, ast.AST] = {}
@@ -314,8 +325,6 @@ class _OrderAnalysis(EffectAnalysis):
         match node:
             case ast.Name(id=name):
                 self.add((self.scope, name), mask)
-                if mask and name == "self":
-                    self.escapes.add(node)
                 self.add((_RESULT, name), _ALL if name in self.functions else 0)
             case ast.Attribute(value=owner, attr=name):
                 self.add((_ATTRIBUTE, name), mask)

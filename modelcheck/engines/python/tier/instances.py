@@ -710,9 +710,12 @@ class _LazyField:
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
-            return getattr(self._cls, self._name, self)
+            return getattr(self._cls, self._name)
         index = self._index
-        node = instance.modelcheck_state[index]
+        try:
+            node = instance.modelcheck_state[index]
+        except AttributeError:  # The spec has made this instance itself, as by `type(self)()`.
+            node = ABSENT
         self._reads.append(index)
         if node in self._immutable:  # It cannot be mutated, so it need not be frozen again.
             return self._immutable[node]
@@ -755,7 +758,7 @@ class _LazyComponent:
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:
         if instance is None:
-            return self
+            return getattr(owner.__base__, self._name)
         if self._name in instance.__dict__:
             return instance.__dict__[self._name]
         component: PyObject = object.__new__(self._layout.lazy)

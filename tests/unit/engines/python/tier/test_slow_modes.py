@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import random
+import sys
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from support.python_tier import PRELUDE, check, declared_program, depths, spec_with
@@ -50,9 +52,8 @@ HOLDER = "@process;;def hold(self):;;     cell = self.a;;     yield 'held';;    
     ],
 )
 def test_steps_do_not_run_again_for_each_value_of_an_unread_field(
-    start: str, step: str, extra: str, top: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    start: str, step: str, extra: str, top: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.chdir(tmp_path)  # or the package would count as the spec's own modules
     calls: list[object] = []
     run = runs.MethodRunner.run_choices
     monkeypatch.setattr(runs.MethodRunner, "run_choices", lambda *args: calls.append(run(*args)))
@@ -171,3 +172,31 @@ def test_a_long_search_names_the_line_of_a_slow_mode(
     (slowdown,) = python.explore(program).slowdowns
     assert (slowdown.cause.reason, slowdown.cause.help) == mode.value
     assert line in (PRELUDE + text).splitlines()[slowdown.cause.span.line - 1]
+
+
+@pytest.mark.parametrize(
+    ("top", "step"),
+    [
+        ("import installed", "self.out = 'items' in installed.fields(self.box)"),
+        ("import installed", "self.out = 'f' in installed.get(self)"),
+        ("import builtins", "self.out = 'f' in builtins.vars(self)"),
+        ("import operator", "self.out = 'items' in operator.attrgetter('box.__dict__')(self)"),
+        ("", "self.out = eval('len(vars(spec))', {'spec': self}) > 0"),
+        ("", "self.out = hasattr(functools.update_wrapper(lambda: 0, self), 'f')"),
+        (
+            "from unittest.mock import patch",
+            "self.f[0] = 1;; with patch.object(self, 'f', []): pass;; self.out = self.f[0]",
+        ),
+        ("", "self.out = not hasattr(type(self), 'f')"),
+        ("", "self.out = not hasattr(type(self), 'box')"),
+        ("", "self.out = type(self)().default"),
+    ],
+)
+def test_code_that_is_handed_the_spec_sees_its_fields_as_in_cpython(
+    top: str, step: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(sys.modules, "installed", SimpleNamespace(fields=vars, get=vars))
+    extra = "default: int = 1;;@invariant;;def zero(self): return not self.out"
+    top = f"{top};;{BOX};;{CELL};;     def join(self, cells): cells.append(self)"
+    text = spec_with("self.out, self.f = 0, [0];; self.box = Box()", step, extra, top)
+    assert depths(check(text)) == {"zero": 1}
