@@ -102,7 +102,9 @@ def find_observations(
     reflections: list[ast.AST] = []
     if is_reflective:
         reflections += [*inspections, *_raw_uses(nodes, root)]
-        reflections += _unknown_imports(nodes, modules, _PLAIN_MODULES)
+    opaque = _unknown_imports(nodes, modules, _PLAIN_MODULES)
+    if opaque and (is_reflective or _may_escape(nodes, root)):
+        reflections += opaque
     causes = {
         SlowMode.REFLECTION: reflections,
         SlowMode.IDENTITY: source_analyses.identity_tests(nodes, local, external),
@@ -134,6 +136,16 @@ def find_observations(
             name for name in EXCEPTION_LINKS if source_analyses.names_attribute(nodes, name)
         ),
     )
+
+
+def _may_escape(nodes: Sequence[ast.AST], owner: ObjectDescription) -> bool:
+    """Return whether `self` or a component is used other than to reach one of its attributes."""
+    receivers = {node.value for node in nodes if isinstance(node, ast.Attribute)}
+    names = {"self", *owner.components}
+    uses = (x for x in nodes if isinstance(x, ast.Name | ast.Attribute) and last_name(x) in names)
+    if any(isinstance(use.ctx, ast.Load) and use not in receivers for use in uses):
+        return True
+    return any(_may_escape(nodes, component) for component in owner.components.values())
 
 
 def _raw_uses(nodes: Sequence[ast.AST], owner: ObjectDescription) -> Iterator[ast.AST]:

@@ -26,6 +26,10 @@ _FACTORIES: Final = frozenset({"set", "frozenset", "list", "tuple", "dict", "int
 _READERS: Final = frozenset({"len", "bool", "all", "any", "sum", "sorted", "oneof"}) | _FACTORIES
 """The functions that neither keep nor change their argument."""
 _DISPLAYS: Final = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast.SetComp)
+_NON_OPERATORS: Final = frozenset(
+    f"__{name}__"
+    for name in ("init", "post_init", "repr", "str", "hash", "len", "iter", "enter", "exit")
+)
 _REFLECTION: Final = frozenset({"globals", "vars", "__dict__", "__globals__", "eval", "exec"})
 
 
@@ -183,8 +187,12 @@ def find_constant_tables(trees: Sequence[ast.Module], effects: EffectAnalysis) -
     assignments = named_assignments(node for tree in trees for node in tree.body)
     tables = [target for _, target, value in assignments if _is_new_container(value, shadowed)]
     allowed: set[ast.AST] = {*tables}
+    # A user's special method, such as `__ror__`, may receive a table as its operand.
+    has_operators = any(x.endswith("__") for x in effects.functions.keys() - _NON_OPERATORS)
     for node in effects.nodes:
         match node:
+            case ast.BinOp() | ast.Compare() if has_operators:
+                pass
             case ast.Subscript(table, _, ast.Load()):
                 allowed.add(table)
             case ast.Call(ast.Attribute(table, "get" | "keys" | "values" | "items" | "index")):

@@ -200,3 +200,12 @@ def test_code_that_is_handed_the_spec_sees_its_fields_as_in_cpython(
     top = f"{top};;{BOX};;{CELL};;     def join(self, cells): cells.append(self)"
     text = spec_with("self.out, self.f = 0, [0];; self.box = Box()", step, extra, top)
     assert depths(check(text)) == {"zero": 1}
+
+
+@pytest.mark.parametrize("call", ["fields(self.box)", "total(self)"])
+def test_a_package_sees_the_fields_of_a_spec_or_component_that_only_it_is_given(call, monkeypatch):
+    monkeypatch.setitem(sys.modules, "installed", SimpleNamespace(fields=vars, total=vars))
+    step = f"self.out = not {{'f', 'items'}}.isdisjoint(installed.{call})"
+    claim = "@invariant;;def zero(self): return not self.out"
+    start = "self.out, self.f = 0, [0];; self.box = Box()"
+    assert depths(check(spec_with(start, step, claim, f"import installed;;{BOX}"))) == {"zero": 1}
