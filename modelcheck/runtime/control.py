@@ -11,7 +11,9 @@ import collections
 import functools
 import heapq
 import itertools
+import operator
 from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView, ValuesView
+from dataclasses import fields
 from types import BuiltinMethodType, GeneratorType, MethodType
 from typing import Final, TypeAlias
 
@@ -50,6 +52,7 @@ _COMBINATORIAL: Final = (itertools.combinations, itertools.permutations, itertoo
 _ITERATORS: Final = (GeneratorType, type(iter(list[object]())), map, filter, *_COMBINATORIAL)
 _ORDERED: Final = _SEQUENCES | {int, *_ITERATORS, *_DICTS}
 _COMPARING: Final = (sorted, min, max)
+_comparisons: Final = operator.attrgetter("__eq__", "__lt__", "__gt__")
 _ENDLESS: Final = (itertools.count, itertools.cycle, itertools.repeat)
 
 CONSUMER_NAMES: Final = frozenset(_METHODS).union(*_CONSUMERS.values())
@@ -108,6 +111,7 @@ class StepControl:
         self.positions: dict[int, tuple[int, PyObject]] = {}
         """The position and object, by `id`, of members of sets that may differ only in sharing."""
         self._orders: dict[tuple[int, ...], tuple[PyObject, ...]] = {}
+        self._plainly_ordered: set[int] = set()
         self._adapters = {
             id(function): self._adapter(function, positions)
             for module, functions in _CONSUMERS.items()
@@ -251,10 +255,22 @@ class StepControl:
         def call_noting_ties(*arguments: PyObject, **keywords: PyObject) -> PyObject:
             result = call(*arguments, **keywords)
             if type(result) is not int and len(arguments) == 1 and "key" not in keywords:
-                self.saw_ties |= not _are_tie_free(result if function is sorted else (result,))
+                if function is not sorted:
+                    self.saw_ties |= not _are_tie_free((result,))
+                elif not (_are_tie_free(result) or self._is_strictly_sorted(result)):
+                    self.saw_ties = True
             return result
 
         return call_noting_ties if is_comparing or function is sum else call
+
+    def _is_strictly_sorted(self, items: list[PyObject]) -> bool:
+        """Return whether sorted items are interned, and any permutation of them sorts alike."""
+        for item in items:
+            if id(item) not in self._plainly_ordered:
+                if id(item) not in self.keys or not _has_plain_order(item):
+                    return False
+                self._plainly_ordered.add(id(item))
+        return not any(map(operator.eq, items, items[1:]))
 
     def _counted(self, iterator: Iterable[PyObject]) -> Iterator[PyObject]:
         return (item for item in iterator if self.tick())
@@ -282,6 +298,21 @@ def _are_tie_free(values: Iterable[PyObject]) -> bool:
         if not (is_atom or (is_a(value, tuple) and _are_tie_free(value))):
             return False
     return True
+
+
+def _has_plain_order(value: PyObject) -> bool:
+    """Return whether a value compares as an integer, a string or a tuple of such values does."""
+    cls = class_of(value)
+    methods = _comparisons(cls)
+    if methods == _comparisons(tuple):
+        return all(map(_has_plain_order, tuple.__iter__(value)))
+    if getattr(vars(cls).get("__dataclass_params__"), "order", False):
+        # `dataclass` compiles its methods from a string; those of the user have a file.
+        codes = (getattr(method, "__code__", None) for method in methods)
+        return all(code is not None and code.co_filename == "<string>" for code in codes) and all(
+            _has_plain_order(getattr(value, field.name, None)) for field in fields(value)
+        )
+    return methods in (_comparisons(int), _comparisons(str)) or is_a(value, Sort)
 
 
 def _while_unchanged(ordered: list[PyObject], members: set[PyObject]) -> Iterator[PyObject]:

@@ -304,7 +304,7 @@ def shape_key(shape: Shape, keys: list[Place]) -> Place:
 def _contents(obj: PyObject, base: type[PyObject]) -> tuple[list[PyObject], Hashable]:
     if base is object or base is SimpleNamespace:
         return [], None
-    if base is Counter:
+    if base is Counter and 0 in dict.values(obj):
         counts = {key: n for key, n in dict.items(obj) if n != 0}
         return [*counts, *counts.values()], None
     if base in _MAPPINGS:

@@ -2,12 +2,12 @@
 
 `NodeBounds` answers as `BoundsChecker` does, but only with yes or no.  A step changes little of
 a collection, so it remembers the valid nodes of each hint: after `[1, 2]`, checking `[1, 2, 3]`
-examines only the 3.  It thaws whatever is not a plain list, set or dict, and asks `BoundsChecker`.
+examines only the 3.  It thaws whatever is not a plain collection, and asks `BoundsChecker`.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import Mapping
 from typing import Final
 
@@ -15,7 +15,7 @@ from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.runtime.description import TypeHint
 
-_ARITIES: Final[dict[type, int]] = {list: 1, set: 1, dict: 2}
+_ARITIES: Final[dict[type, int]] = {list: 1, set: 1, frozenset: 1, deque: 1, dict: 2, Counter: 2}
 
 
 class NodeBounds:
@@ -52,10 +52,12 @@ class NodeBounds:
             declared = hint.without_records
             is_valid = declared is None or self.are_valid((node,), declared)
             return is_valid and self._has_valid_records(node, hint.records)
+        if hint.cls is Counter:
+            arguments = (*arguments[:1], hint.counts)
         is_plain = _ARITIES.get(hint.cls) == len(arguments) and not hint.limits
-        if not (is_plain and parts and parts[0].cls is hint.cls):
+        if not (is_plain and parts and parts[0].cls is hint.cls and not parts[0].names):
             return not any(self._checker.violations(self._heap.thawers[node](), hint, ""))
         _, children = parts
         size = len(children) // len(arguments)
-        items, values = children[:size], children[size:]  # Only a dict has the second part.
+        items, values = children[:size], children[size:]  # Only a mapping has the second part.
         return self.are_valid(items, arguments[0]) and self.are_valid(values, arguments[-1])

@@ -29,7 +29,7 @@ import struct
 import sys
 import threading
 import types
-from collections import UserDict, UserList, deque
+from collections import UserDict, UserList, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from contextvars import ContextVar
@@ -398,7 +398,8 @@ class ShallowCopies:
         self._live.append(live)
         self._copies.append(live.copy())
         is_mapping = is_a(live, (dict, MappingProxyType))
-        if is_mapping and live is owner and name:
+        has_one_order = type(live) in (dict, defaultdict) and len(live) <= 1
+        if is_mapping and live is owner and name and not has_one_order:
             self.probe(name, partial(list, live))  # `==` ignores the order
         # An item with its own `__eq__` could be replaced unnoticed, so watch its identity.
         items = live.values() if is_mapping else live

@@ -52,7 +52,16 @@ _REFERENCE_RANK: Final = 9
 """Starts the sort key of a leaf that refers to a constant, to the spec or to a component."""
 
 _SEQUENCES: Final[tuple[object, ...]] = (list, deque)
-_EMPTY: Final[tuple[PyObject, ...]] = ({}, set(), [], (), frozenset(), deque())
+_EMPTY: Final[tuple[PyObject, ...]] = (
+    {},
+    set(),
+    [],
+    (),
+    frozenset(),
+    deque(),
+    defaultdict(),
+    Counter(),
+)
 
 
 class _Thawers(dict[Node, Callable[[], PyObject]]):
@@ -141,6 +150,7 @@ class Heap:
         self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
         self.rank = cache(self._rank)
+        self._is_plain = cache(self._is_plain_shape)
         self.child_masks = cache(self._child_masks)
         self._unordered: dict[Node, Hashable] = {}
         self._values: dict[Node, Value] = {ABSENT: None}
@@ -172,6 +182,12 @@ class Heap:
             return self._by_content.get((cls, obj)) or self._freeze_other(obj, mask)
         elif cls is deque and obj.maxlen is None:
             items = obj
+            self.visited.append(id(obj))
+        elif cls is defaultdict and known(id(obj.default_factory)):
+            items = (*obj, *obj.values(), obj.default_factory)
+            self.visited.append(id(obj))
+        elif cls is Counter and not obj.__dict__ and 0 not in obj.values():
+            items = (*obj, *obj.values())
             self.visited.append(id(obj))
         else:
             return self._freeze_other(obj, mask)
@@ -211,11 +227,13 @@ class Heap:
         """
         nodes: list[PyObject] = []
         if (shape := self._plain_shapes.get(type(obj))) and (*obj.__dict__,) == shape.names:
-            self.visited.append(id(obj))
-            masks = self.child_masks(shape, len(shape.names), mask)
-            for index, child in enumerate(obj.__dict__.values()):
-                nodes.append(self._known(id(child)) or self.freeze(child, masks[index]))
-            return self.intern_ordered(shape, tuple(nodes))
+            if not (shape.is_frozen and self.is_value(shape, shape.names)):
+                self.visited.append(id(obj))
+            known, masks = self._known, self.child_masks(shape, len(shape.names), mask)
+            for child in obj.__dict__.values():
+                nodes.append(known(id(child)) or self.freeze(child, masks[len(nodes)]))
+            parts = shape, tuple(nodes)
+            return self._by_content.get(parts) or self.intern_ordered(*parts)
         if shape := self._named_tuples.get(type(obj)):  # No mask applies to an interned item.
             items = (*map(self._known, map(id, tuple.__iter__(obj))),)
             if node := self._by_content.get((shape, items)):
@@ -235,10 +253,10 @@ class Heap:
             raise CapturedLocal(obj)
         if shape.base is Counter and not self.keeps_zeros and 0 in dict.values(obj):
             self.trimmed[id(obj)] = obj
+        if self._is_plain(shape):
+            self._plain_shapes[shape.cls] = shape
         if not self.is_value(shape, children):
             self.visited.append(id(obj))
-            if self._is_plain(shape):
-                self._plain_shapes[shape.cls] = shape
             self.has_objects |= shape.base is object
         elif shape.base is tuple and children and not any(self.child_masks(shape, 0, 0)):
             # No item has a mask of its own, so `freeze` can treat the class as it does `tuple`.
@@ -265,7 +283,7 @@ class Heap:
             structure.check_keys(obj, shape.base)
         return node
 
-    def _is_plain(self, shape: structure.Shape) -> bool:
+    def _is_plain_shape(self, shape: structure.Shape) -> bool:
         """Return whether an object of this shape is stored as just its `__dict__`."""
         cls = shape.cls
         if (
@@ -428,6 +446,9 @@ class Heap:
             return cls(map(self.immutable.__getitem__, children)).copy
         if is_flat and cls in (dict, defaultdict, deque):
             return structure.compose(shape, [*map(self.immutable.__getitem__, children)]).copy
+        if is_flat and cls is Counter and not shape.names:
+            prototype = structure.compose(shape, [*map(self.immutable.__getitem__, children)])
+            return partial(_copy_counter, prototype)
         thawers = [*map(self.thawers.__getitem__, children)]
         if cls is list:
             return lambda: [*map(call, thawers)]
@@ -519,6 +540,12 @@ def _thaw_object(cls: type, pairs: list[tuple[str, Callable[[], PyObject]]]) -> 
     for name, thaw in pairs:
         set_attribute(obj, name, thaw())
     return obj
+
+
+def _copy_counter(prototype: Counter[PyObject]) -> Counter[PyObject]:
+    counter: PyObject = Counter.__new__(Counter)
+    dict.update(counter, prototype)  # It reuses the stored hashes.
+    return counter
 
 
 def _thaw_dict(pairs: list[tuple[PyObject, Callable[[], PyObject]]]) -> dict[PyObject, PyObject]:

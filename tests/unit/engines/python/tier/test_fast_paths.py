@@ -1,0 +1,59 @@
+"""The short cuts that make a cache miss cheaper hide no tie, bound or mutation."""
+
+from __future__ import annotations
+
+import pytest
+from support.python_tier import check, declared_program, depths, rejection, spec_with
+
+from modelcheck.engines.options import Options
+from modelcheck.engines.python.tier.system import PythonTierRuntime
+from modelcheck.runner.drivers.python import explore
+
+RECORDS = (
+    "import enum;;class Kind(enum.StrEnum):;;     A = 'a';;"
+    "@dataclass(frozen=True, order=True);;"
+    "class R:;;     key: object;;     note: int = field(default=0, compare=False);;"
+    "@dataclass(frozen=True);;"
+    "class Own:;;     n: int;;     def __lt__(self, other): return False"
+)
+
+
+@pytest.mark.parametrize(
+    ("items", "may_tie"),
+    [
+        ("R(2), R(1)", False),
+        ("R((Kind.A, 2)), R((Kind.A, 1))", False),
+        ("R(1, 1), R(1, 2)", True),
+        ("R(1), R(True)", True),
+        ("R('a'), R(Kind.A)", True),
+        ("R(frozenset({1})), R(frozenset({2}))", True),
+        ("R(float('nan')), R(1)", True),
+        ("R(Own(1)), R(Own(2))", True),
+    ],
+)
+def test_sorting_records_breaks_no_tie_if_their_order_is_strict(items: str, may_tie: bool) -> None:
+    program = declared_program(spec_with(f"self.x = [{items}]", "sorted(self.x)", top=RECORDS))
+    explore(program, Options())
+    assert isinstance(program.runtime, PythonTierRuntime)
+    assert bool(program.runtime.runner.tie_breakers) is may_tie
+
+
+@pytest.mark.parametrize(
+    ("declaration", "step"),
+    [
+        ("Counter[Small] = Counter()", "self.f[len(self.f)] += 1"),
+        ("Counter[str] = Counter('aa')", "self.f['a'] -= 1"),
+        ("deque[Small] = deque()", "self.f.append(len(self.f))"),
+        ("frozenset[Small] = frozenset()", "self.f |= {len(self.f)}"),
+    ],
+)
+def test_the_items_of_each_collection_are_bounded(declaration: str, step: str) -> None:
+    text = spec_with("pass", step, f"f: {declaration}", "Small = Literal[0, 1]")
+    assert [*depths(check(text)).values()] == [3]
+
+
+@pytest.mark.parametrize("table", ["{}", "defaultdict(int)", "Counter()"])
+def test_a_first_entry_in_a_global_mapping_is_rejected(table: str) -> None:
+    assert (
+        "`T`" in rejection(spec_with("self.x = 0", "T[1] = 0  # here", top=f"T = {table}")).message
+    )
