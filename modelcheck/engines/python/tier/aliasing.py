@@ -21,12 +21,13 @@ group may change them all: it reads and freezes the whole group, and replaces th
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from functools import cache, partial
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.entries import Table, memoised
+from modelcheck.engines.python.tier.entries import Entries, Table, memoised
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, Shape, compose
@@ -51,19 +52,53 @@ NO_SHARING: Final = 0
 """The suffix without aliases or a mirror.  Only the step cache appends it to a state."""
 
 
+class Plan(NamedTuple):
+    """How to build and to walk the objects of one node, without `compose` and `decompose`."""
+
+    cls: type | None
+    """The class of an instance, whose `__dict__` is the container; `None` for a bare container."""
+    prototype: PyObject
+    """The container with its interned children."""
+    holes: list[tuple[int, PyObject, Node]]
+    """The other children, each with its index in the node and its key in the container."""
+
+
+Plans: TypeAlias = Callable[[Node], Plan | None]
+
+
+def make_plan(heap: Heap, entries: Entries, node: Node) -> Plan | None:
+    """Return the plan of a node, unless subscripts cannot reach all of its mutable children."""
+    shape, children = heap.parts[node]
+    cls, start, items = None, 0, [*map(heap.immutable.get, children)]
+    keys: Sequence[PyObject]
+    if shape.cls is list or shape.cls is deque:
+        keys, prototype = range(len(items)), compose(shape, items)
+    elif shape.cls is dict and entries.keys(node) is not None:
+        start = len(items) // 2
+        keys, prototype = items[:start], compose(shape, items)
+    elif shape.is_stored_in_dict:
+        cls, keys, prototype = shape.cls, shape.names, dict(zip(shape.names, items, strict=True))
+    else:
+        return None
+    slots = zip(range(start, len(items)), keys, children[start:], strict=True)
+    return Plan(cls, prototype, [slot for slot in slots if slot[-1] not in heap.immutable])
+
+
 class Suffix:
     """The pattern of a state, with its groups, and the state's mirror."""
 
     def __init__(self, pattern: Pattern, mirror: InternedState | None) -> None:
         self.pattern, self.mirror = pattern, mirror
         self.targets = {alias.place: alias.target for alias in pattern}
-        self.prefixes: set[Path] = set()
-        """The places that contain an alias or a target, and so must be built part by part."""
+        self.prefixes: dict[Path, dict[int, Path]] = {}
+        """The places above an alias or a target, parents first, with the children on the way."""
         self.groups: dict[int, set[int]] = {}
         """The group of each field that is in one."""
         for place, target, _ in pattern:
             ends = [place] if isinstance(target, int) else [place, target]
-            self.prefixes.update(end[:n] for end in ends for n in range(1, len(end)))
+            for end in ends:
+                for n in range(1, len(end)):
+                    self.prefixes.setdefault(end[:n], {})[end[n]] = end[: n + 1]
             group = {field for end in ends for field in self.groups.get(end[0], end[:1])}
             self.groups.update(dict.fromkeys(group, group))
 
@@ -90,14 +125,19 @@ class SuffixTable(list[Suffix]):
 
     def is_separable(self, heap: Heap, state: InternedState) -> bool:
         """Return whether each field thaws alike whatever the others hold, and in any order."""
-        suffix, node_at = self[state[-1]], partial(_node_at, heap, state)
+        suffix = self[state[-1]]
         if suffix.mirror is not None or not self.with_extra_order.isdisjoint(enumerate(state)):
             return False
-        if any(_has_tied_members(*heap.parts[node_at(place)]) for place in suffix.prefixes):
-            return False
+        nodes: dict[Path, Node] = {(field,): state[field] for field in suffix.groups}
+        for prefix, branches in suffix.prefixes.items():
+            shape, children = heap.parts[nodes[prefix]]
+            if shape.is_set and _has_tied_members(shape, children):
+                return False
+            for index, place in branches.items():
+                nodes[place] = children[index]
         # The nodes differ if only the target keeps the order of a dict.
         pairs = suffix.targets.items()
-        return all(isinstance(to, int) or node_at(place) == node_at(to) for place, to in pairs)
+        return all(isinstance(to, int) or nodes[place] == nodes[to] for place, to in pairs)
 
     def _group_aliases(self, field: int, suffix: int) -> int:
         group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
@@ -117,7 +157,7 @@ class AmbiguousOrder(Exception):
 
 
 def find_pattern(
-    heap: Heap, fields: Sequence[tuple[int, PyObject, Node, int]], constants: _Constants
+    heap: Heap, plans: Plans, fields: Sequence[tuple[int, PyObject, Node, int]], constants: _Constants
 ) -> Pattern:
     """Return the aliases among objects, which are given with their field, node and order mask.
 
@@ -128,10 +168,10 @@ def find_pattern(
     aliases: list[Alias] = []
     parts, immutable = heap.parts, heap.immutable
 
-    @cache
+    found: dict[int, int] = {}
+
     def ranks() -> dict[int, int]:
         """Return a number for each object that is held outside sets, by its `id`."""
-        found: dict[int, int] = {}
         pending = [obj for _, obj, _, _ in fields]
         for obj in pending:
             if id(obj) not in found and heap.freeze(obj, -1) in heap.parts:
@@ -143,16 +183,24 @@ def find_pattern(
 
     def visit(obj: PyObject, node: Node, place: Path, mask: int) -> None:
         shape, stored = heap.parts[node]
-        if not heap.is_value(shape, stored):
+        if not (shape.is_frozen and heap.is_value(shape, stored)):
             target, first_node = first.setdefault(id(obj), (place, node))
             is_constant = id(obj) in constants
-            if is_constant or target != place:
+            if is_constant or target is not place:
                 # The object is thawed from its first place, which may have dropped an order.
                 if mask and node != first_node and not is_constant:
                     raise AmbiguousOrder(target, place)
                 origin = id(obj) if is_constant else target
                 aliases.append(Alias(place, origin, node in heap.with_identity))
                 return
+        if plan := plans(node):
+            if plan.holes:
+                container = obj if plan.cls is None else obj.__dict__
+                masks = heap.child_masks(shape, len(stored), mask)
+                for index, key, child in plan.holes:
+                    if child in parts:
+                        visit(container[key], child, (*place, index), masks[index])
+            return
         inner = [n for n, child in enumerate(stored) if child not in immutable and child in parts]
         if not inner:
             return
@@ -161,11 +209,8 @@ def find_pattern(
         nodes: Sequence[Node] = stored
         order: Sequence[int] = range(len(stored))
         if shape.is_set or shape.is_mapping:
-            # Freezing is the main cost, and is needless if the keys are already in their order.
-            keys = map(heap.by_id.get, map(id, children[: len(stored) // 2]))
-            if shape.cls is not dict or (*keys,) != stored[: len(stored) // 2]:
-                nodes = [*map(heap.freeze, children, masks)]
-                order = heap.child_order(shape, nodes, mask)
+            nodes = [*map(heap.freeze, children, masks)]
+            order = heap.child_order(shape, nodes, mask)
         if _has_tied_members(shape, nodes):
             # Their addresses must not decide the pattern, so order them by where else they occur.
             order = sorted(
@@ -190,36 +235,48 @@ class SharedThawer:
     """Thaws the fields of one state so that they share objects as a pattern says."""
 
     def __init__(
-        self, heap: Heap, nodes: Sequence[Node], suffix: Suffix, constants: _Constants
+        self, heap: Heap, plans: Plans, nodes: Sequence[Node], suffix: Suffix, constants: _Constants
     ) -> None:
-        self._heap, self._nodes, self._constants = heap, nodes, constants
+        self._heap, self._plans, self._nodes, self._constants = heap, plans, nodes, constants
         self._targets, self._prefixes = suffix.targets, suffix.prefixes
         self._objects: dict[Path, PyObject] = {}
 
-    def thaw(self, place: Path) -> PyObject:
-        """Return the object at a place; a second call returns the same one."""
-        target = self._targets.get(place)
-        if target is not None:
-            return self._constants[target][0] if isinstance(target, int) else self.thaw(target)
-        if place not in self._objects:
-            node = _node_at(self._heap, self._nodes, place)
-            if place in self._prefixes:
-                shape, children = self._heap.parts[node]
-                immutable = self._heap.immutable
-                parts = [
-                    immutable[child] if child in immutable else self.thaw((*place, n))
-                    for n, child in enumerate(children)
-                ]
-                obj = compose(shape, parts)
-                if _has_tied_members(shape, children):
-                    # Sort keys cannot order these members, so tell iteration their places.
-                    positions = self._heap.control.positions
-                    for part in parts:
-                        positions.setdefault(id(part), (len(positions), part))
-            else:
-                obj = self._heap.thawers[node]()
-            self._objects[place] = obj
-        return self._objects[place]
+    def thaw(self, place: Path, node: Node | None = None) -> PyObject:
+        """Return the object at a field or a place of the pattern; each call gives the same one."""
+        target = self._targets.get(place, place)
+        if isinstance(target, int):
+            return self._constants[target][0]
+        if target not in self._objects:
+            if node is None or target is not place:
+                node = _node_at(self._heap, self._nodes, target)
+            branches = self._prefixes.get(target)
+            obj = self._build(node, branches) if branches else self._heap.thawers[node]()
+            self._objects[target] = obj
+        return self._objects[target]
+
+    def _build(self, node: Node, branches: Mapping[int, Path]) -> PyObject:
+        thawers = self._heap.thawers
+        if plan := self._plans(node):
+            container = plan.prototype.copy()
+            for index, key, child in plan.holes:
+                place = branches.get(index)
+                container[key] = self.thaw(place, child) if place else thawers[child]()
+            if plan.cls is None:
+                return container
+            obj = object.__new__(plan.cls)
+            object.__setattr__(obj, "__dict__", container)
+            return obj
+        shape, children = self._heap.parts[node]
+        parts = [
+            self.thaw(branches[index], child) if index in branches else thawers[child]()
+            for index, child in enumerate(children)
+        ]
+        if _has_tied_members(shape, children):
+            # Sort keys cannot order these members, so tell iteration their places.
+            positions = self._heap.control.positions
+            for part in parts:
+                positions.setdefault(id(part), (len(positions), part))
+        return compose(shape, parts)
 
 
 def _node_at(heap: Heap, nodes: Sequence[Node], place: Path) -> Node:

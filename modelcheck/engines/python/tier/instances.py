@@ -179,6 +179,7 @@ class PythonTierInstances(InstanceFactory):
             description.observations.compares_identities or self.tracks_references
         )
         self.entries = Entries(self.heap)
+        self._plans = memoised(partial(aliasing.make_plan, self.heap, self.entries))
         self.viewable_slots: dict[tuple[type, str], Slot] = {}
         """The fields by the class of their lazy owner and their name."""
         self.reads: list[int | Probe] = []
@@ -268,7 +269,7 @@ class PythonTierInstances(InstanceFactory):
         """Restore an instance's fields from a state, or its own."""
         state = state or instance.modelcheck_state
         suffix = self._suffix_of(state)
-        thawer = aliasing.SharedThawer(self.heap, state, suffix, self.globals.constants)
+        thawer = aliasing.SharedThawer(self.heap, self._plans, state, suffix, self.globals.constants)
         self.heap.control.positions.clear()
         if suffix.pattern:
             _set_attribute(instance, _THAWER_ATTRIBUTE, thawer)
@@ -547,7 +548,7 @@ class PythonTierInstances(InstanceFactory):
         self.heap.keeps_zeros = bool(self.processes)  # Only frames have any left.
         try:
             roots = [(slot.index, obj, nodes[slot.index], slot.mask) for slot, obj in fields]
-            return aliasing.find_pattern(self.heap, roots, self.globals.constants)
+            return aliasing.find_pattern(self.heap, self._plans, roots, self.globals.constants)
         except aliasing.AmbiguousOrder as error:
             self.restart_for_references()
             _, later_place = error.args
@@ -559,7 +560,7 @@ class PythonTierInstances(InstanceFactory):
                         self._suffixes.with_extra_order.add((slot.index, node))
                 self.writes[:] = [(index, nodes[index]) for index, _ in self.writes]
                 roots = [(slot.index, obj, nodes[slot.index], -1) for slot, obj in fields]
-                return aliasing.find_pattern(self.heap, roots, self.globals.constants)
+                return aliasing.find_pattern(self.heap, self._plans, roots, self.globals.constants)
             first, second = (self.describe_place(tuple(nodes), arg) for arg in error.args)
             problem = f"`{first}` and `{second}` share a dict whose order matters"
             raise Unfreezable(problem, "store a copy: `d.copy()`") from None
@@ -596,11 +597,11 @@ class PythonTierInstances(InstanceFactory):
 
         Requires: the state has no mirror.
         """
-        if len(state) == self.size:
+        if len(state) == self.size or self._keeps_all_sharing:
             return state, False
         pattern = self.pattern_of(state)
         observable = tuple(
-            alias for alias in pattern if alias.has_identity or self._keeps_all_sharing
+            alias for alias in pattern if alias.has_identity
         )
         if not observable:
             return state[:-1], True
