@@ -112,13 +112,6 @@ class Shape:
         return _exact_shape(self.cls, tuple(names), self.detail)
 
     @cached_property
-    def is_stored_in_dict(self) -> bool:
-        """Whether it has children, which are all ordinary entries of an instance's `__dict__`."""
-        members = (vars(base).get(name) for base in self.cls.__mro__ for name in self.names)
-        has_setters = any(hasattr(class_of(member), "__set__") for member in members)
-        return self.base is object and bool(self.names) and not has_setters
-
-    @cached_property
     def has_identity(self) -> bool:
         """Whether `==` compares identities."""
         return self.cls.__eq__ is object.__eq__

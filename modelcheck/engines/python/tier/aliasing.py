@@ -22,7 +22,7 @@ group may change them all: it reads and freezes the whole group, and replaces th
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
@@ -76,7 +76,7 @@ def make_plan(heap: Heap, entries: Entries, node: Node) -> Plan | None:
     elif shape.cls is dict and entries.keys(node) is not None:
         start = len(items) // 2
         keys, prototype = items[:start], compose(shape, items)
-    elif shape.is_stored_in_dict:
+    elif heap.is_plain(shape):
         cls, keys, prototype = shape.cls, shape.names, dict(zip(shape.names, items, strict=True))
     else:
         return None
@@ -104,9 +104,13 @@ class Suffix:
 
 
 class SuffixTable(list[Suffix]):
-    """The suffixes by their ids.  `order` has the fields as `find_pattern` is given them."""
+    """The suffixes by their ids.
 
-    def __init__(self, order: Sequence[int]) -> None:
+    `order` has the fields as `find_pattern` is given them.  It ends with `holders`, the fields
+    whose aliases are references, so no alias in another field has its target there.
+    """
+
+    def __init__(self, order: Sequence[int], holders: Container[int]) -> None:
         self.order = order
         self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
         self.intern(())
@@ -114,6 +118,13 @@ class SuffixTable(list[Suffix]):
         """The values of fields that keep a dict's order for a local; the next step may drop it."""
         self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
         """For each field, a table from a suffix to that of the field's group alone."""
+        self._holders = holders
+        self.read_probes = self.probes | {
+            field: memoised(partial(self._field_aliases, field))
+            for field in order
+            if holders and field not in holders
+        }
+        """The same for a run that only reads the field, and so cannot tell who refers to it."""
         self.edits = memoised(self._edit)
         """For some whole groups and their new aliases, a table from the old suffix to the new."""
 
@@ -143,6 +154,10 @@ class SuffixTable(list[Suffix]):
         group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
         return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
 
+    def _field_aliases(self, field: int, suffix: int) -> int:
+        aliases = (alias for alias in self[suffix].pattern if alias.place[0] not in self._holders)
+        return self.probes[field](self.intern(tuple(aliases)))
+
     def _edit(self, change: tuple[frozenset[int], Pattern]) -> Table:
         return memoised(partial(self._replaced, *change))
 
@@ -157,7 +172,10 @@ class AmbiguousOrder(Exception):
 
 
 def find_pattern(
-    heap: Heap, plans: Plans, fields: Sequence[tuple[int, PyObject, Node, int]], constants: _Constants
+    heap: Heap,
+    plans: Plans,
+    fields: Sequence[tuple[int, PyObject, Node, int]],
+    constants: _Constants,
 ) -> Pattern:
     """Return the aliases among objects, which are given with their field, node and order mask.
 

@@ -48,6 +48,7 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.formulas import Formula
 from modelcheck.lang.intrinsics import Failure, current_run
 from modelcheck.lang.order import class_of, is_a
+from modelcheck.lang.processes import ALL_ENDED
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.description import MethodDescription
 from modelcheck.runtime.structure import PyObject, attributes_of
@@ -366,8 +367,14 @@ class PythonTierClaim(BoundClaim):
         """The results of `find_bindings`, indexed by `truth`."""
 
     def has_no_bindings(self, state: InternedState, /, *, truth: bool) -> bool:
-        cache, size = self._caches[truth], self._runner.instances.size
-        return len(state) == size and cache.hits < cache.next_sample and cache.get(state) == []
+        cache, instances = self._caches[truth], self._runner.instances
+        if self.name == ALL_ENDED and truth and instances.has_running_process(state):
+            return True
+        if len(state) > instances.size:
+            if not instances.tracks_reads(state):
+                return False
+            cache = cache.with_suffix
+        return cache.hits < cache.next_sample and cache.get(state) == []
 
     def is_true_in(self, view: PyObject) -> bool:
         outcomes = self.find_bindings(view, truth=True)

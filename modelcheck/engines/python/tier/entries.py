@@ -101,6 +101,8 @@ class Entries:
         """The representatives of a node's keys, or `None` if it can have no view."""
         self.probes = memoised(self._probe)
         """The table of a probe, by the class of its container, its operation and its key."""
+        self.class_probes = memoised(self._class_probe)
+        """For the probe of an entry that is no leaf, the probe of its class."""
 
     def key_node(self, key: PyObject) -> Node:
         """Return the node of a key, or `ABSENT` if the spec's code may decide what equals it."""
@@ -183,6 +185,10 @@ class Entries:
 
         return memoised(answer)
 
+    def _class_probe(self, entry: Table) -> Table:
+        parts = self._heap.parts
+        return memoised(lambda node: id(parts[entry(node)][0].cls) if entry(node) in parts else 0)
+
     def entry(self, cls: type, key: int, node: Node) -> Node:
         """Return the node of an entry of a dict or a list, or `ABSENT`."""
         return self.probes((cls, _ENTRY, key))(node)
@@ -249,7 +255,7 @@ class Entries:
         # `intern` sorts again, but also sets the heap's flags: that it has dropped the order of a
         # dict, and that the values have ties.  It can be skipped only if it would set neither.
         are_flags_current = heap.has_unordered_dicts and all(map(self._is_tie_free, values))
-        if is_sorted and values and not are_flags_current:
+        if is_sorted and values and not (are_flags_current or heap.is_frame(values[0])):
             return heap.intern(shape, keys + values, mask)
         return heap.intern_ordered(shape, (*keys, *values))
 

@@ -19,7 +19,7 @@ from inspect import unwrap
 from types import CodeType
 
 from modelcheck.lang.order import is_a
-from modelcheck.lang.processes import processes_of
+from modelcheck.lang.processes import FAULTS, processes_of
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 
 
@@ -41,6 +41,17 @@ class ProcessFrames:
             location.frame: location.slots for layout in layouts for location in layout.locations
         }
         """What each class of frame saves."""
+        self.running = {x.frame for layout in layouts for x in layout.locations if x.action}
+        """The classes of the frames of instances that have not ended."""
+        self.field_of_action = {
+            action: layout.name
+            for layout in layouts
+            for action in (
+                *(location.action for location in layout.locations),
+                *(f"{layout.name}_{FAULTS[option]}" for option in layout.faults),
+            )
+        }
+        """Each generated action first fetches a frame from this field, only to test its class."""
         self.capturing_code: set[CodeType] = set()
         """The code of the functions that would be a `CapturedLocal`."""
         for layout in layouts:

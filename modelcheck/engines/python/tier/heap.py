@@ -97,6 +97,7 @@ class Heap:
         self._keeps_attribute_order = bool(description.observations.inspecting_classes)
         self._exception_links = description.observations.exception_links
         self.frames = ProcessFrames(description.root.cls)
+        self._has_zeros = False
         self.keeps_zeros = False
         """Whether a `Counter` keeps its zero counts, as it does within a frame."""
         self.trimmed: dict[int, Counter[object]] = {}
@@ -105,6 +106,8 @@ class Heap:
         """The spec instance that is being frozen or thawed; its objects may refer back to it."""
         self.visited: list[int] = []
         """The `id` of each mutable object that was frozen.  Whoever reads it clears it."""
+        self.seen: dict[tuple[int, int], tuple[Node, PyObject]] | None = None
+        """The objects that are frozen already, while a state with sharing is being frozen."""
         self._last_node = ABSENT
         self.thawers = _Thawers(self, self._thawer)
         # The interned object of each deeply immutable node.
@@ -150,7 +153,7 @@ class Heap:
         self._compound_classes: set[object] = set()
         self._keys: dict[Node, Place] = {}
         self.rank = cache(self._rank)
-        self._is_plain = cache(self._is_plain_shape)
+        self.is_plain = cache(self._is_plain_shape)
         self.child_masks = cache(self._child_masks)
         self._unordered: dict[Node, Hashable] = {}
         self._values: dict[Node, Value] = {ABSENT: None}
@@ -189,8 +192,16 @@ class Heap:
         elif cls is Counter and not obj.__dict__ and 0 not in obj.values():
             items = (*obj, *obj.values())
             self.visited.append(id(obj))
-        else:
+        elif self.seen is None:
             return self._freeze_other(obj, mask)
+        else:
+            # Unless a `Counter` has been met with zero counts, `keeps_zeros` makes no difference.
+            if not self._has_zeros and (found := self.seen.get((id(obj), mask))):
+                self.visited += id(obj), id(obj)  # It is shared, or its mutable parts are.
+                return found[0]
+            if (node := self._freeze_other(obj, mask)) not in self.immutable:
+                self.seen[id(obj), mask] = node, obj
+            return node
         # This key skips the canonical sort, so several may lead to one node.
         key: list[PyObject] = [cls, mask & 1]
         for item in items:
@@ -220,7 +231,7 @@ class Heap:
                     return True
         return self.freeze(obj, mask) == node
 
-    def _freeze_other(self, obj: PyObject, mask: int) -> Node:
+    def _freeze_other(self, obj: PyObject, mask: int) -> Node:  # noqa: PLR0915  # saves stack depth
         """Freeze what the fast path does not: a leaf, a reference to the spec, or any instance.
 
         It also notes what it learns about the class, so that later instances take a shorter way.
@@ -230,8 +241,13 @@ class Heap:
             if not (shape.is_frozen and self.is_value(shape, shape.names)):
                 self.visited.append(id(obj))
             known, masks = self._known, self.child_masks(shape, len(shape.names), mask)
-            for child in obj.__dict__.values():
-                nodes.append(known(id(child)) or self.freeze(child, masks[len(nodes)]))
+            kept_zeros = self.keeps_zeros
+            self.keeps_zeros |= shape.cls in self.frames.slots
+            try:
+                for child in obj.__dict__.values():
+                    nodes.append(known(id(child)) or self.freeze(child, masks[len(nodes)]))
+            finally:
+                self.keeps_zeros = kept_zeros
             parts = shape, tuple(nodes)
             return self._by_content.get(parts) or self.intern_ordered(*parts)
         if shape := self._named_tuples.get(type(obj)):  # No mask applies to an interned item.
@@ -251,10 +267,12 @@ class Heap:
             self._compound_classes.add(shape.cls)
         elif obj.__code__ in self.frames.capturing_code:
             raise CapturedLocal(obj)
-        if shape.base is Counter and not self.keeps_zeros and 0 in dict.values(obj):
-            self.trimmed[id(obj)] = obj
-        if self._is_plain(shape):
+        if self.is_plain(shape):
             self._plain_shapes[shape.cls] = shape
+        if shape.base is Counter and 0 in dict.values(obj):
+            self._has_zeros = True
+            if not self.keeps_zeros:
+                self.trimmed[id(obj)] = obj
         if not self.is_value(shape, children):
             self.visited.append(id(obj))
             self.has_objects |= shape.base is object
@@ -286,11 +304,7 @@ class Heap:
     def _is_plain_shape(self, shape: structure.Shape) -> bool:
         """Return whether an object of this shape is stored as just its `__dict__`."""
         cls = shape.cls
-        if (
-            shape.base is not object
-            or cls in self.frames.slots
-            or issubclass(cls, Spec | Component)
-        ):
+        if shape.base is not object or issubclass(cls, Spec | Component):
             return False
         has_slots = any(vars(base).get("__slots__") for base in cls.__mro__)
         return bool(shape.names) and shape.without_caches is shape and not has_slots
@@ -379,12 +393,16 @@ class Heap:
         # Keys that are one node differ only in identity, and are ordered by their values.
         ranks = [*zip(map(self.key, nodes[:size]), nodes, values, strict=False)]
         order = sorted(range(size), key=ranks.__getitem__)
-        if shape.is_mapping and size > 1:
+        if shape.is_mapping and size > 1 and not self.is_frame(values[0]):
             self.has_unordered_dicts = True
             self.has_tied_keys |= len({*nodes[:size]}) < size
             self.has_tied_values |= self._has_ties(values)
         value_order = [position + size for position in order] if shape.is_mapping else []
         return [*order, *value_order, *range(count, len(nodes))]
+
+    def is_frame(self, node: Node) -> bool:
+        """Return whether a node is a frame.  The spec cannot list a dict of them, in any order."""
+        return node in self.parts and self.parts[node][0].cls in self.frames.slots
 
     def _has_ties(self, nodes: Sequence[Node]) -> bool:
         """Return whether some hashable objects are equal but not alike, or may be so.
@@ -398,7 +416,6 @@ class Heap:
         if any(
             shape.base is object and shape.cls.__hash__ and not shape.has_identity
             for shape in shapes
-            if shape.cls not in self.frames.slots  # The spec cannot list the frames of a process.
         ):
             return len({*nodes}) < len(nodes)
         try:

@@ -197,7 +197,8 @@ class PythonTierInstances(InstanceFactory):
         slots.sort(key=lambda slot: slot.mask == 0)
         if self.tracks_references:  # so that each alias between two fields is listed as such
             slots.sort(key=lambda slot: slot.index in self.processes)
-        self._suffixes = aliasing.SuffixTable([slot.index for slot in slots])
+        holders = self.processes if self.tracks_references else ()
+        self._suffixes = aliasing.SuffixTable([slot.index for slot in slots], holders)
         self.suffix_edits: tuple[tuple[int, Table], ...] = ()
         """The edit of the suffix by the last step to be frozen, if it has touched any sharing."""
         self._is_separable = memoised(partial(self._suffixes.is_separable, self.heap))
@@ -269,7 +270,9 @@ class PythonTierInstances(InstanceFactory):
         """Restore an instance's fields from a state, or its own."""
         state = state or instance.modelcheck_state
         suffix = self._suffix_of(state)
-        thawer = aliasing.SharedThawer(self.heap, self._plans, state, suffix, self.globals.constants)
+        thawer = aliasing.SharedThawer(
+            self.heap, self._plans, state, suffix, self.globals.constants
+        )
         self.heap.control.positions.clear()
         if suffix.pattern:
             _set_attribute(instance, _THAWER_ATTRIBUTE, thawer)
@@ -352,9 +355,9 @@ class PythonTierInstances(InstanceFactory):
         """
         suffix = state[-1] if len(state) > self.size else aliasing.NO_SHARING
         groups = self._suffixes[suffix].groups
-        for index, group in groups.items():
-            if self._is_touched(self._slots[index], instance):
-                self._thaw_fields(instance, group)
+        if groups:
+            touched = {index for index in groups if self._is_touched(self._slots[index], instance)}
+            self._thaw_fields(instance, {x for index in touched for x in groups[index]} - touched)
         nodes = self.frozen_fields(state, instance)
         visited = self.heap.visited
         is_shared = len({*visited}) < len(visited) or not self._constant_ids.isdisjoint(visited)
@@ -371,7 +374,7 @@ class PythonTierInstances(InstanceFactory):
         self.suffix_edits = ()
         if is_shared or len(state) > self.size:
             written = frozenset(index for index, _ in self.writes)
-            self.reads += self.group_probes(state, written)
+            self.reads += self.group_probes(state, written, with_references=True)
             if is_shared or not written.isdisjoint(groups):
                 self.reads += written  # A place is a position, which any entry may shift.
                 pattern = self._find_pattern(instance, nodes) if is_shared else ()
@@ -402,11 +405,14 @@ class PythonTierInstances(InstanceFactory):
         heap.visited.clear()
         heap.trimmed.clear()
         self.writes.clear()
+        heap.seen = {} if len(state) > self.size else None
         try:
             self._freeze_object(self._root, instance, nodes)
         except (UnsupportedObject, RecursionError):
             too_deep = "the state is nested too deeply", "use a list instead of nested objects"
             raise self.refusal(instance) or Unfreezable(*too_deep) from None
+        finally:
+            heap.seen = None
         return nodes
 
     def refrozen(self, index: int, node: Node) -> Node:
@@ -585,12 +591,15 @@ class PythonTierInstances(InstanceFactory):
     def is_in_group(self, state: InternedState, field: int) -> bool:
         return len(state) > self.size and field in self._suffixes[state[-1]].groups
 
-    def group_probes(self, state: InternedState, reads: Iterable[int | Probe]) -> list[Probe]:
+    def group_probes(
+        self, state: InternedState, reads: Iterable[int | Probe], *, with_references: bool = False
+    ) -> list[Probe]:
         """Return the tests of a state's suffix that must go with `reads`."""
         if len(state) == self.size:
             return []
         fields = {read if isinstance(read, int) else read[0] for read in reads} - {self.size}
-        return [(self.size, self._suffixes.probes[field]) for field in fields]
+        probes = self._suffixes.probes if with_references else self._suffixes.read_probes
+        return [(self.size, probes[field]) for field in fields]
 
     def split(self, state: InternedState) -> tuple[InternedState, bool]:
         """Drop the sharing that the spec cannot observe; also return whether any was dropped.
@@ -600,9 +609,7 @@ class PythonTierInstances(InstanceFactory):
         if len(state) == self.size or self._keeps_all_sharing:
             return state, False
         pattern = self.pattern_of(state)
-        observable = tuple(
-            alias for alias in pattern if alias.has_identity
-        )
+        observable = tuple(alias for alias in pattern if alias.has_identity)
         if not observable:
             return state[:-1], True
         return (*state[:-1], self._suffixes.intern(observable)), observable != pattern
@@ -617,6 +624,16 @@ class PythonTierInstances(InstanceFactory):
         """Return a field of the object at `path`, if reading it runs no code of the spec."""
         (layout,) = (layout for layout in self._layouts if layout.description.path == path)
         return self.viewable_slots.get((layout.lazy, name))
+
+    def has_running_process(self, state: InternedState) -> bool:
+        """Return whether some instance of a process has not ended, without thawing its frame."""
+        parts, running = self.heap.parts, self.heap.frames.running
+        for index in self.processes:
+            shape, children = parts[state[index]]
+            frames = children[len(children) // 2 :] if shape.is_mapping else [state[index]]
+            if any(parts[frame][0].cls in running for frame in frames):
+                return True
+        return False
 
     def slot(self, index: int) -> Slot:
         return self._slots[index]

@@ -16,7 +16,7 @@ from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.tier.aliasing import NO_SHARING
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
-from modelcheck.engines.python.tier.entries import memoised
+from modelcheck.engines.python.tier.entries import Probe, memoised
 from modelcheck.engines.python.tier.runs import MethodRunner, new_tuple
 
 
@@ -127,8 +127,8 @@ class StepCache:
         bindings = runner.bindings(callee, state)
         runner.has_views = False
         if self._may_break_ties(callee):
-            self._widen_reads()
-        reads[:0] = instances.group_probes(state, reads)
+            self._widen_reads(state)
+        reads += instances.group_probes(state, reads)
         callee.note_reads(reads)
         if not callee.cached_bindings.put(state, reads, bindings):
             self.has_all = False
@@ -151,30 +151,50 @@ class StepCache:
             backward = runner.effects = list[Effect]() if runner.has_views else None
             runner.check_reverse_order(callee, binding, state, out[start:])
             if backward is not None and _changes(backward) != _changes(effects):
-                self._widen_reads()
+                self._widen_reads(state)
         runner.effects, runner.has_views = None, False
         if self._may_break_ties(callee):
-            self._widen_reads()
-        reads[:0] = runner.instances.group_probes(state, reads)
+            self._widen_reads(state)
+        location = self._take_location_probe(callee)
+        reads[:] = *location, *reads, *runner.instances.group_probes(state, reads)
         callee.note_reads(reads)
         # A run that raised or added a suffix has no effect to record, so it is not cached.
         is_complete = len(effects) == len(out) - start and not runner.needs_mirrors
         if not (is_complete and binding.effects.put(state, reads, effects)):
             self.has_all = False
 
+    def _take_location_probe(self, callee: Callee) -> list[Probe]:
+        """Remove the read of a frame that starts a process's action; return a probe of its class.
+
+        So an instance that waits at another label is disabled by one entry, whatever it holds.
+        """
+        instances = self._runner.instances
+        field = instances.heap.frames.field_of_action.get(callee.method.name)
+        match instances.reads:
+            case [(index, entry), *_] if (
+                index < instances.size and instances.field_name(index) == field
+            ):
+                del instances.reads[0]
+                return [(index, instances.entries.class_probes(entry))]
+            case _:
+                return []
+
     def _may_break_ties(self, callee: Callee) -> bool:
         return (
             self._runner.instances.heap.has_unordered_dicts and callee in self._runner.tie_breakers
         )
 
-    def _widen_reads(self) -> None:
+    def _widen_reads(self, state: InternedState) -> None:
         """Replace each probe by a read of its whole field.
 
         Other orders of sets and dicts are tried only on a miss, and compared by their targets.
         Different edits can have one target here, and two in a state with other unread entries.
         """
-        reads = self._runner.instances.reads
+        instances, reads = self._runner.instances, self._runner.instances.reads
         reads[:] = [read if isinstance(read, int) else read[0] for read in reads]
+        reads += instances.group_probes(
+            state, reads, with_references=True
+        )  # Held dicts keep order.
 
 
 def _changes(effects: list[Effect]) -> set[frozenset[object]]:

@@ -14,6 +14,7 @@ from support.python_tier import PRELUDE, check, declared_program, depths, spec_w
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.tier import runs, steps
+from modelcheck.engines.python.tier.bindings import Callee
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.notes import slowdowns_json
 from modelcheck.runner.drivers import python
@@ -62,6 +63,16 @@ def test_steps_do_not_run_again_for_each_value_of_an_unread_field(
     assert len(calls) < result.statistics.distinct / 2
 
 
+def test_an_instance_at_another_label_is_disabled_whatever_it_holds(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    names: list[str] = []
+    monkeypatch.setattr(Callee, "count_miss", lambda callee: names.append(callee.method.name))
+    holder = HOLDER.replace("@process", "@process([0])").replace("(self)", "(self, k)")
+    check(spec_with("self.a = Cell()", "self.a.n = oneof(range(30))", holder, CELL))
+    assert names.count("hold_start") < 45  # It is enabled in 30 states, and disabled in 60.
+
+
 def outcome(text: str, *, is_cached: bool) -> object:
     """Return the result of a search; without the caches, each run thaws the whole state."""
     spec = declare(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S")
@@ -96,7 +107,11 @@ def generated_spec(seed: int) -> str:
     if share not in risky or rng.random() < 0.5:
         use = rng.choice(risky).format(*rng.sample(["cell", third], 2))
         body = [f"cell = {first} if k else {second}", "yield 'held'", "require(not cell.n)", use]
-        extra.append(";;     ".join(["@process(range(2));;def hold(self, k):", *body]))
+        wrapped = rng.choice(["[cell]", "deque([0, cell])", "{0: 0, -1: cell}", "(cell,)"])
+        body += [f"kept, seen = {wrapped}, cell.n", "yield 'kept'", "require(seen == k)"]
+        body.append(f"self.out = int(kept[-1] {test} {first})")
+        fault = rng.choice(["", "cancels=1", "crashes=1", "restarts=1"])
+        extra.append(";;     ".join([f"@process(range(2), {fault});;def hold(self, k):", *body]))
     start = "self.a, self.b, self.d, self.out = Cell(), Cell(), {2: Cell(), 1: Cell()}, 0"
     cell = CELL.replace("@dataclass", f"@dataclass(eq={rng.random() < 0.7})")
     top = f"{cell};;{BOX.replace('[0]', '[Cell()]')}"
