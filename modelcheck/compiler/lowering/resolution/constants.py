@@ -41,6 +41,8 @@ def to_ir_constant(
         others = getattr(obj, "__dict__", {}).keys() - names
         if any(has_class_constant(type(obj), name, context) for name in others):
             return None  # it hides a constant of its class
+        if not all(hasattr(obj, name) for name in names):
+            return None
         values: list[object] = [getattr(obj, name) for name in names]
         return _record_constant(type(obj), values, context, span)
     match obj:
