@@ -112,6 +112,18 @@ class Shape:
         return _exact_shape(self.cls, tuple(names), self.detail)
 
     @cached_property
+    def has_only_slots(self) -> bool:
+        """Whether `names` are all that an instance can hold, and reading them runs no code."""
+        cls = self.cls
+        if self.base is not object or cls.__dictoffset__ or hasattr(cls, "__getattr__"):
+            return False
+        return (
+            cls.__getattribute__ is object.__getattribute__
+            and 0 < len(self.names) == len(_class_layout(cls)[1])
+            and all(is_a(getattr(cls, name, None), MemberDescriptorType) for name in self.names)
+        )
+
+    @cached_property
     def has_identity(self) -> bool:
         """Whether `==` compares identities."""
         return self.cls.__eq__ is object.__eq__

@@ -40,7 +40,7 @@ from functools import cached_property, cmp_to_key, partial, partialmethod, singl
 from inspect import getgeneratorstate
 from io import BufferedReader, TextIOWrapper
 from itertools import count
-from operator import methodcaller
+from operator import attrgetter, methodcaller
 from types import CellType, CodeType, FunctionType, GeneratorType, MappingProxyType, SimpleNamespace
 from typing import Final, NamedTuple, NoReturn, TypeAlias
 
@@ -300,6 +300,8 @@ class GlobalsSnapshot:
             # A copy of `__dict__` is cheaper than a probe, if all the contents are there.
             if is_plain and len(attributes_of(obj)) == len(children):
                 copies.watch(obj, name, attributes_of(obj))
+            elif shape.has_only_slots:
+                copies.probe(name, partial(attrgetter("__class__", *shape.names), obj))
             else:
                 copies.probe(name, lambda: decompose(obj, keeps_caches=True))
         is_users = shape.cls.__module__ in self._modules

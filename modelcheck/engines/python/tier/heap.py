@@ -26,7 +26,7 @@ by its `id` without looking inside.
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Hashable, Sequence, Sized
+from collections.abc import Callable, Collection, Hashable, Sequence, Sized
 from enum import Enum
 from functools import cache, partial
 from operator import attrgetter, call
@@ -237,14 +237,14 @@ class Heap:
         It also notes what it learns about the class, so that later instances take a shorter way.
         """
         nodes: list[PyObject] = []
-        if (shape := self._plain_shapes.get(type(obj))) and (*obj.__dict__,) == shape.names:
+        if (shape := self._plain_shapes.get(type(obj))) and (values := _attributes(obj, shape)):
             if not (shape.is_frozen and self.is_value(shape, shape.names)):
                 self.visited.append(id(obj))
             known, masks = self._known, self.child_masks(shape, len(shape.names), mask)
             kept_zeros = self.keeps_zeros
             self.keeps_zeros |= shape.cls in self.frames.slots
             try:
-                for child in obj.__dict__.values():
+                for child in values:
                     nodes.append(known(id(child)) or self.freeze(child, masks[len(nodes)]))
             finally:
                 self.keeps_zeros = kept_zeros
@@ -302,10 +302,12 @@ class Heap:
         return node
 
     def _is_plain_shape(self, shape: structure.Shape) -> bool:
-        """Return whether an object of this shape is stored as just its `__dict__`."""
+        """Return whether an object of this shape is stored as just its `__dict__` or its slots."""
         cls = shape.cls
         if shape.base is not object or issubclass(cls, Spec | Component):
             return False
+        if shape.has_only_slots:
+            return True
         has_slots = any(vars(base).get("__slots__") for base in cls.__mro__)
         return bool(shape.names) and shape.without_caches is shape and not has_slots
 
@@ -549,6 +551,16 @@ class Heap:
                 else _compound_value(parts[0], tuple(map(self.value, parts[1])))
             )
         return self._values[node]
+
+
+def _attributes(obj: PyObject, shape: structure.Shape) -> Collection[PyObject]:
+    """Return the children of an object if it has this plain shape, and otherwise none."""
+    if not shape.has_only_slots:
+        return obj.__dict__.values() if (*obj.__dict__,) == shape.names else ()
+    try:
+        return [*map(obj.__getattribute__, shape.names)]
+    except AttributeError:  # A slot is not set.
+        return ()
 
 
 def _thaw_object(cls: type, pairs: list[tuple[str, Callable[[], PyObject]]]) -> PyObject:

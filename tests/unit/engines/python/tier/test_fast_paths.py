@@ -8,6 +8,7 @@ from support.python_tier import check, declared_program, depths, rejection, spec
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.runner.drivers.python import explore
+from modelcheck.source.diagnostic import SpecError
 
 RECORDS = (
     "import enum;;class Kind(enum.StrEnum):;;     A = 'a';;"
@@ -57,3 +58,21 @@ def test_a_first_entry_in_a_global_mapping_is_rejected(table: str) -> None:
     assert (
         "`T`" in rejection(spec_with("self.x = 0", "T[1] = 0  # here", top=f"T = {table}")).message
     )
+
+
+SLOTS = "@dataclass(slots=True);;class C:;;     a: int = 0;;     b: int = 0"
+
+
+@pytest.mark.parametrize(
+    ("setup", "step"), [("", "T.a = 1"), ("", "del T.a"), ("del T.a", "T.a = 0")]
+)
+def test_a_change_to_a_slot_of_a_global_is_rejected(setup: str, step: str) -> None:
+    text = spec_with("self.x = 0", step, top=f"{SLOTS};;T = C();;{setup}")
+    with pytest.raises(SpecError) as raised:
+        check(text)
+    assert "`T`" in raised.value.diagnostics[0].message
+
+
+def test_an_unset_slot_is_part_of_the_state() -> None:
+    step = "self.x.a = oneof((0, 1, 2));; if self.x.a == 1: del self.x.a"
+    assert check(spec_with("self.x = C()", step, top=SLOTS)).statistics.distinct == 3
