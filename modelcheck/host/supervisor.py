@@ -401,7 +401,7 @@ class _ForkedProcess:
     def __init__(self, main: Callable[[], NoReturn]) -> None:
         parent = os.getpid()
         self._exit_code: int | None = None
-        self.pid = 0
+        self.pid = -1
         try:
             # An at-fork handler would swallow the interrupt, and that of `logging` keep its lock.
             with interrupts.current_latch().critical_section():
@@ -410,7 +410,7 @@ class _ForkedProcess:
                 _die_with_parent(parent)
                 main()
         except KeyboardInterrupt:
-            if self.pid:
+            if self.pid > 0:
                 self.kill()
                 self.wait()
             raise
