@@ -55,7 +55,7 @@ NO_SHARING: Final = 0
 class Plan(NamedTuple):
     """How to build and to walk the objects of one node, without `compose` and `decompose`."""
 
-    cls: type | None
+    cls: type[object] | None
     """The class of an instance, whose `__dict__` is the container; `None` for a bare container."""
     prototype: PyObject
     """The container with its interned children."""
@@ -281,7 +281,7 @@ class SharedThawer:
                 container[key] = self.thaw(place, child) if place else thawers[child]()
             if plan.cls is None:
                 return container
-            obj = object.__new__(plan.cls)
+            obj: PyObject = object.__new__(plan.cls)
             object.__setattr__(obj, "__dict__", container)
             return obj
         shape, children = self._heap.parts[node]
