@@ -1,19 +1,19 @@
 """Record which attributes of the objects within a field a run reads and changes.
 
-In a recorded run, a plain mutable instance is thawed as a *ghost*: an object of its own class whose
+In a recorded run, a plain mutable instance is thawed as a *lazy object*: one of its own class whose
 attributes are placeholders.  During the run, the class has a `__getattribute__` that thaws them.
 
 A *place* is a field and a path of child indexes.  Its *outline* is its value without the attributes
-of ghosts: a number or a set in full, the keys of a dict of objects, the shape of an object.  A read
-probes the outline, and the value is built from that answer alone, so the run can learn nothing that
-is not recorded.  Asking a ghost for all its attributes, as `vars`, `copy`, `pickle` and the heap
-do, probes its whole node and makes it an ordinary object.
+of lazy objects: a number or a set in full, the keys of a dict of objects, the shape of an object.
+A read probes the outline, and the value is built from that answer alone, so the run can learn
+nothing that is not recorded.  Asking a lazy object for all its attributes, as `vars`, `copy`,
+`pickle` and the heap do, probes its whole node and makes it an ordinary object.
 
 The new value of the field is a *template*, which takes what the run has not touched from the old
 value.  For example, `self.nodes["a"].term += 1` probes the outline of `nodes`, and finds 3 at the
 place of `term`.  Its template is "`nodes` with 4 at that place", whatever else the nodes hold.  A
-ghost that goes where no template can follow, such as another field, is frozen by the heap, and so
-is read in full.  Decision 037 lists the traps.
+lazy object that goes where no template can follow, such as another field, is frozen by the heap,
+and so is read in full.  Decision 037 lists the traps.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _INERT_MODULES: Final = ("builtins", "abc", "typing")
 """The bases that they define have no state and read none."""
 
 _Outline: TypeAlias = int
-"""The node of a value without ghosts, or else `~n` for entry `n` of the table of outlines."""
+"""The node of a value without lazy objects, or else `~n` for entry `n` of the table of outlines."""
 
 
 class _Patched(NamedTuple):
@@ -77,7 +77,7 @@ class _Place:
 
 
 class _Origin:
-    """What the ghosts or containers with one place, outline and order mask have in common."""
+    """What the lazy objects or containers with one place, outline and order mask have in common."""
 
     def __init__(
         self, heap: Heap, place: _Place, mask: int, shape: Shape, items: tuple[_Outline, ...]
@@ -89,14 +89,14 @@ class _Origin:
 
 
 class AttributeRecorder:
-    """Gives ghosts to one run at a time, and describes what that run has changed."""
+    """Gives lazy objects to one run at a time, and describes what that run has changed."""
 
     def __init__(self, description: SpecDescription, heap: Heap, reads: list[int | Probe]) -> None:
         self._heap, self._reads = heap, reads
         self._modules = {namespace.get("__name__") for namespace in description.namespaces}
         if description.observations.bypasses_attribute_lookup:
             self._modules.clear()
-        self._allows_ghosts = cache(self._is_plain)
+        self._allows_lazy_objects = cache(self._is_plain)
         self._outline_ids: dict[tuple[Shape, tuple[_Outline, ...]], _Outline] = {}
         self._outline_parts: list[tuple[Shape, tuple[_Outline, ...]]] = []
         self._outlines = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
@@ -106,41 +106,47 @@ class AttributeRecorder:
         self.instance: PyObject = None
         """The lazy instance of the recorded run.  Whoever sets it must call `stop`."""
         self.opened: dict[int, Node] = {}
-        """The node of each field that the run has thawed with ghosts."""
+        """The node of each field that the run has thawed with lazy objects."""
         self.templates: dict[int, Template | None] = {}
         """Their new values, once they are frozen; `None` for no change."""
         # These two are keyed by `id`, and keep their objects alive.
-        self._ghosts: dict[int, tuple[_Origin, dict[str, PyObject], PyObject]] = {}
+        self._lazy_objects: dict[int, tuple[_Origin, dict[str, PyObject], PyObject]] = {}
         self._containers: dict[int, tuple[_Origin, PyObject]] = {}
         self._answers: dict[_Place, _Outline] = {}
         self._hooked: set[type] = set()
         self._hook = self._make_hook()
 
     def stop(self) -> None:
-        """End the recording and restore the classes.  Requires: no ghost is used afterwards."""
+        """End the recording and restore the classes.  Requires: no lazy object is used later."""
         # In this order, `read_everything` can finish the job after an interrupt at any point.
         if self.opened:
             for cls in self._hooked:
                 if "__getattribute__" in vars(cls):
                     type.__delattr__(cls, "__getattribute__")
             self._hooked.clear()
-            for table in self.templates, self._ghosts, self._containers, self._answers, self.opened:
+            for table in (
+                self.templates,
+                self._lazy_objects,
+                self._containers,
+                self._answers,
+                self.opened,
+            ):
                 table.clear()
         self.instance = None
 
     def read_everything(self) -> None:
         """End the recording so that the run's objects can outlive it."""
         self._reads += self.opened
-        for key in [*self._ghosts]:
+        for key in [*self._lazy_objects]:
             self._fill(key)
         self.stop()
 
-    def has_ghosts(self, node: Node) -> bool:
+    def has_lazy_objects(self, node: Node) -> bool:
         """Return whether a field with this value is recorded by attribute."""
         return self._heap.has_objects and self._outlines[0](node) < 0
 
     def _is_plain(self, shape: Shape) -> bool:
-        """Return whether objects of this shape can be ghosts."""
+        """Return whether objects of this shape can be lazy objects."""
         cls = shape.cls
         if shape.base is not object or shape.is_frozen or not shape.names:
             return False
@@ -170,7 +176,7 @@ class AttributeRecorder:
             items = (*map(self._outlines[depth + 1], children),)
             if items == children:
                 return node
-        elif self._allows_ghosts(shape):
+        elif self._allows_lazy_objects(shape):
             items = ()
         else:
             return node
@@ -182,19 +188,19 @@ class AttributeRecorder:
     # Thawing
 
     def open(self, field: int, node: Node, mask: int) -> PyObject:
-        """Return the value of a field, with ghosts."""
+        """Return the value of a field, with lazy objects."""
         self.opened[field] = node
         return self._read(self._roots(field), mask)
 
     def _make_hook(self) -> Callable[[PyObject, str], PyObject]:
-        look_up, ghosts = object.__getattribute__, self._ghosts
+        look_up, lazy_objects = object.__getattribute__, self._lazy_objects
 
         def get_attribute(obj: PyObject, name: str) -> PyObject:
             value = look_up(obj, name)
             if value is _UNREAD:
-                origin, attributes, _ = ghosts[id(obj)]
+                origin, attributes, _ = lazy_objects[id(obj)]
                 value = attributes[name] = self._read(*origin.attributes[name])
-            elif name in _WHOLE_OBJECT and id(obj) in ghosts:
+            elif name in _WHOLE_OBJECT and id(obj) in lazy_objects:
                 self._fill(id(obj))
             return value
 
@@ -213,7 +219,7 @@ class AttributeRecorder:
         return self._heap.thawers[outline]() if outline >= 0 else self._thaw(place, outline, mask)
 
     def _thaw(self, place: _Place, outline: _Outline, mask: int) -> PyObject:
-        """Return a ghost, or a container that has some."""
+        """Return a lazy object, or a container that has some."""
         origin = self._origins(place, mask, *self._outline_parts[~outline])
         cls = origin.shape.cls
         if origin.attributes:
@@ -222,7 +228,7 @@ class AttributeRecorder:
                 type.__setattr__(cls, "__getattribute__", self._hook)
             obj, attributes = object.__new__(cls), origin.placeholders.copy()
             object.__setattr__(obj, "__dict__", attributes)
-            self._ghosts[id(obj)] = origin, attributes, obj
+            self._lazy_objects[id(obj)] = origin, attributes, obj
             return obj
         thawers = self._heap.thawers
         items = [
@@ -234,8 +240,8 @@ class AttributeRecorder:
         return obj
 
     def _fill(self, key: int) -> None:
-        """Make the ghost with this `id` an ordinary object, which reads its whole node."""
-        origin, attributes, _ = self._ghosts.pop(key)
+        """Make the lazy object with this `id` an ordinary object, which reads its whole node."""
+        origin, attributes, _ = self._lazy_objects.pop(key)
         shape, children = self._heap.parts[self._ask(origin.place, origin.place.whole)]
         for name, child in zip(shape.names, children, strict=True):
             if attributes.get(name) is _UNREAD:
@@ -263,9 +269,9 @@ class AttributeRecorder:
         heap = self._heap
         if id(obj) in self._containers and depth < _MAX_DEPTH:
             return self._container_template(obj, field, depth, mask)
-        if id(obj) not in self._ghosts:
+        if id(obj) not in self._lazy_objects:
             return heap.freeze(obj, mask)
-        origin, attributes, _ = self._ghosts[id(obj)]
+        origin, attributes, _ = self._lazy_objects[id(obj)]
         place = origin.place
         # Under another mask its dicts have other nodes; further down it may be nested too deeply.
         is_movable = place.field == field and origin.mask == mask and depth <= len(place.path)

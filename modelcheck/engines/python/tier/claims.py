@@ -64,7 +64,7 @@ _TRIAL_MISSES: Final = 1024
 class _ClaimCache(ReadCache[PyObject]):
     """The results of a claim or a condition, by attribute for as long as that pays."""
 
-    uses_ghosts = True
+    uses_lazy_objects = True
     _misses = 0
     next_sample = _period = SAMPLE_PERIOD
     """The value of `hits` from which a hit is due to be checked."""
@@ -83,14 +83,14 @@ class _ClaimCache(ReadCache[PyObject]):
         return _ClaimCache()
 
     def count_miss(self) -> bool:
-        """Return whether to use ghosts: never again after a trial with fewer hits than misses."""
+        """Return whether to use lazy objects: never after a trial with fewer hits than misses."""
         self._misses += 1
-        if self._misses == _TRIAL_MISSES and self.uses_ghosts:
+        if self._misses == _TRIAL_MISSES and self.uses_lazy_objects:
             if self.hits < self._misses:
-                self.uses_ghosts, self.root = False, None
+                self.uses_lazy_objects, self.root = False, None
             self.next_sample -= self.hits
             self.hits = self._misses = 0
-        return self.uses_ghosts
+        return self.uses_lazy_objects
 
 
 class _FormulaCaches(NamedTuple):
@@ -118,8 +118,8 @@ class ClaimGuard:
         context, reads = current_run.get(), self._instances.reads
         queries = getattr(context, "queries", None)
         reads.clear()
-        uses_ghosts = self._instances.heap.has_objects and cache.count_miss()
-        result = self.run(view, evaluate, uses_ghosts=uses_ghosts)
+        uses_lazy_objects = self._instances.heap.has_objects and cache.count_miss()
+        result = self.run(view, evaluate, uses_lazy_objects=uses_lazy_objects)
         # After `old`, `happened` or `possible`, the result depends on more than `reads`.
         if queries is not None and queries == getattr(context, "queries", None):
             reads[:0] = self._instances.group_probes(view.modelcheck_state, reads)
@@ -127,13 +127,13 @@ class ClaimGuard:
         return result
 
     def check_hit(self, view: PyObject, evaluate: Callable[[], PyObject], cached: PyObject) -> None:
-        """Reject the spec unless an evaluation without ghosts agrees with the cache."""
+        """Reject the spec unless an evaluation without lazy objects agrees with the cache."""
         self._runner.output.is_muted = True
         if _verdict(self.run(view, evaluate)) != _verdict(cached):
             raise SpecError(errors.Nondeterminism(self._method.name, span=self._method.span))
 
-    def _with_ghosts(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
-        """Return `evaluate()`, recorded by attribute, and leave no ghost in `view`."""
+    def _with_lazy_objects(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
+        """Return `evaluate()`, recorded by attribute, and leave no lazy object in `view`."""
         instances, recorder = self._instances, self._instances.attributes
         recorder.instance = view
         try:
@@ -146,7 +146,7 @@ class ClaimGuard:
         return result
 
     def run(
-        self, view: PyObject, evaluate: Callable[[], PyObject], *, uses_ghosts: bool = False
+        self, view: PyObject, evaluate: Callable[[], PyObject], *, uses_lazy_objects: bool = False
     ) -> PyObject:
         """Return `evaluate()`, which reads `view` and the context's previous state.
 
@@ -154,7 +154,9 @@ class ClaimGuard:
         """
         runner, control, method = self._runner, self._control, self._method
         self._count += 1
-        recorded = partial(self._with_ghosts, view, evaluate) if uses_ghosts else evaluate
+        recorded = (
+            partial(self._with_lazy_objects, view, evaluate) if uses_lazy_objects else evaluate
+        )
         try:
             with runner.output:
                 control.saw_set_order, control.fuel = False, MAX_ITERATIONS
@@ -173,8 +175,8 @@ class ClaimGuard:
                     self._check_determinism(view, evaluate, result)
                 if (is_sampled or has_ties) and self._instances.heap.has_unordered_dicts:
                     self._check_dict_order(view, evaluate, result)
-                if is_sampled and uses_ghosts and not has_ties:
-                    # The sample has run without ghosts, and must not widen the cached reads.
+                if is_sampled and uses_lazy_objects and not has_ties:
+                    # The sample has run without lazy objects, and must not widen the cached reads.
                     del self._instances.reads[read_count:]
                     self._instances.forget_fields(view)
                 mirrors = self._mirrors(view) if runner.instances.has_mirrors else ()

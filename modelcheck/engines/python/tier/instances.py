@@ -456,7 +456,7 @@ class PythonTierInstances(InstanceFactory):
     def _freeze_object(self, layout: _Layout, obj: PyObject, nodes: list[Node]) -> None:
         """Freeze the spec or a component into `nodes`, and note each slot in `writes`.
 
-        Of a lazy object only `__dict__` is frozen.  Any other must have all its fields.
+        Of a lazy instance only `__dict__` is frozen.  Any other must have all its fields.
         """
         slots, freeze = layout.slots, self.heap.freeze
         if type(obj) is layout.lazy:
@@ -750,7 +750,8 @@ class _LazyField:
             obj = attributes[self._name] = self._heap.root.modelcheck_thawer.thaw((index,))
             return obj
         recorder = self._recorder
-        if recorder.instance is self._heap.root and self._is_field and recorder.has_ghosts(node):
+        is_recorded = recorder.instance is self._heap.root and self._is_field
+        if is_recorded and recorder.has_lazy_objects(node):
             self._reads.pop()  # Probes replace the read of the whole field.
             obj = recorder.open(index, node, self._mask)
         elif obj is None:

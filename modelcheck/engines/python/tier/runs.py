@@ -149,7 +149,7 @@ class MethodRunner:
             try:
                 bindings = select(callee, instance)
                 if any(binding.error is not None for binding in bindings):
-                    self.instances.attributes.read_everything()  # The error may hold a ghost.
+                    self.instances.attributes.read_everything()  # The error may hold a lazy object.
             finally:
                 self.instances.attributes.stop()
                 self._recorder.stop()
@@ -308,7 +308,9 @@ class MethodRunner:
                     is_same = heap.freeze(obj, -1) == node
                 except (UnsupportedObject, RecursionError):
                     is_same = False
-                if not is_same:  # The hooks of ghosts would look like changes to their classes.
+                if (
+                    not is_same
+                ):  # The hooks of lazy objects would look like changes to their classes.
                     instances.attributes.read_everything()
                 # A constant that is changed through a saved local is reported as a global.
                 if not (is_same or (instances.is_reference(alias) and instances.globals.changed())):

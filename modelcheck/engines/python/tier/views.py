@@ -230,7 +230,7 @@ class ViewRecorder:
         """How often a view has been asked for since `start`."""
 
     def start(self, instance: PyObject) -> None:
-        """Switch views and ghosts on.
+        """Switch views and lazy objects on.
 
         Requires: `instance` is lazy; `stop` follows, and after freezing `AttributeRecorder.stop`.
         """
@@ -270,7 +270,7 @@ class ViewRecorder:
             is_shared = instances.is_in_group(owner.modelcheck_state, slot.index)
             if is_shared and slot.index not in instances.processes:
                 return getattr(owner, name)
-            if instances.attributes.has_ghosts(node):
+            if instances.attributes.has_lazy_objects(node):
                 return getattr(owner, name)
             # The value may be unfit for a view, or the owner may be a copy of a component.
             if instances.entries.keys(node) is None or slot.owner(self._instance) is not owner:

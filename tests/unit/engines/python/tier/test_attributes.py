@@ -102,7 +102,7 @@ def test_steps_and_claims_run_once_for_each_value_of_the_attributes_they_read(
     assert len(steps) == len(evaluations) == 2
 
 
-def test_a_claim_that_seldom_hits_stops_using_ghosts(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_claim_that_seldom_hits_stops_using_lazy_objects(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(claims, "_TRIAL_MISSES", 10)
     opened = calls(monkeypatch, AttributeRecorder, "open")
     claim = "@invariant;;def low(self): return self.f.a + self.f.b < 21"
