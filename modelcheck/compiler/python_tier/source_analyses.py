@@ -29,7 +29,7 @@ _DISPLAYS: Final = (ast.Dict, ast.List, ast.Set, ast.DictComp, ast.ListComp, ast
 _NON_OPERATORS: Final = frozenset(
     f"__{name}__"
     for name in ("init", "post_init", "repr", "str", "hash", "len", "iter", "enter", "exit")
-)
+) | {"__all__", "__slots__"}
 _REFLECTION: Final = frozenset({"globals", "vars", "__dict__", "__globals__", "eval", "exec"})
 
 
@@ -188,7 +188,7 @@ def find_constant_tables(trees: Sequence[ast.Module], effects: EffectAnalysis) -
     tables = [target for _, target, value in assignments if _is_new_container(value, shadowed)]
     allowed: set[ast.AST] = {*tables}
     # A user's special method, such as `__ror__`, may receive a table as its operand.
-    has_operators = any(x.endswith("__") for x in effects.functions.keys() - _NON_OPERATORS)
+    has_operators = any(x.endswith("__") for x in shadowed - _NON_OPERATORS)
     for node in effects.nodes:
         match node:
             case ast.BinOp() | ast.Compare() if has_operators:

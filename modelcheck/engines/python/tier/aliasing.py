@@ -76,7 +76,7 @@ def make_plan(heap: Heap, entries: Entries, node: Node) -> Plan | None:
     elif shape.cls is dict and entries.keys(node) is not None:
         start = len(items) // 2
         keys, prototype = items[:start], compose(shape, items)
-    elif heap.is_plain(shape):
+    elif heap.is_plain(shape) and not shape.has_only_slots:
         cls, keys, prototype = shape.cls, shape.names, dict(zip(shape.names, items, strict=True))
     else:
         return None

@@ -119,6 +119,8 @@ class Heap:
         """The nodes that contain an object that `==` compares by identity."""
         self.with_components: set[Node] = set()
         """The nodes that contain a reference to a component."""
+        self.proxies: dict[type, Callable[[PyObject], PyObject]] = {}
+        """For each proxy class of a component, what to store for an instance that is just data."""
         self.has_unordered_dicts = False
         """Whether the order of some dict has been dropped."""
         self.has_tied_values = False
@@ -335,6 +337,8 @@ class Heap:
 
     def decompose(self, obj: PyObject) -> tuple[structure.Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
+        if plain_copy := self.proxies.get(type(obj)):
+            obj = plain_copy(obj)
         shape, children = structure.decompose(
             obj,
             keeps_order=self._keeps_attribute_order,

@@ -232,8 +232,9 @@ class PythonTierInstances(InstanceFactory):
         if layout.description.cls.__getattribute__ is object.__getattribute__:
             for name in layout.description.fields:
                 self.viewable_slots[layout.lazy, name] = layout.slots[name]
-        self.globals.watch_class(layout.eager)
-        self.globals.watch_class(layout.lazy)
+        for proxy in layout.eager, layout.lazy:
+            self.globals.watch_class(proxy)
+            self.heap.proxies[proxy] = partial(_plain_copy, layout=layout)
 
     # Thawing
 
@@ -306,7 +307,12 @@ class PythonTierInstances(InstanceFactory):
         if fields := [index for index in range(self.size) if refers(state[index])]:
             self.attributes.read_everything()
             self._thaw_fields(instance, fields)
-            self.reads += range(self.size)  # A lazy component that stays behind holds the state.
+
+    def thaw_component(self, instance: PyObject, path: str) -> None:
+        """Read all fields of a component that is about to be replaced: the step may keep it."""
+        self.attributes.read_everything()
+        fields = (slot.index for slot in self._slots if slot.name.startswith(f"{path}."))
+        self._thaw_fields(instance, fields)
 
     def _thaw_fields(self, instance: PyObject, fields: Iterable[int]) -> None:
         for index in fields:
@@ -629,9 +635,11 @@ class PythonTierInstances(InstanceFactory):
         """Return whether some instance of a process has not ended, without thawing its frame."""
         parts, running = self.heap.parts, self.heap.frames.running
         for index in self.processes:
+            if state[index] not in parts:  # The spec has overwritten it, by `setattr`.
+                return False
             shape, children = parts[state[index]]
             frames = children[len(children) // 2 :] if shape.is_mapping else [state[index]]
-            if any(parts[frame][0].cls in running for frame in frames):
+            if any(parts[frame][0].cls in running for frame in frames if frame in parts):
                 return True
         return False
 
@@ -690,11 +698,23 @@ class PythonTierInstances(InstanceFactory):
 
 
 def _copied_state(obj: PyObject, layout: _Layout) -> tuple[dict[str, PyObject], ...]:
-    """Return the `__getstate__` of a lazy object, whose copy must not thaw its own fields."""
-    state = obj.modelcheck_state
+    """Return the `__getstate__` of a lazy instance, whose copy must not thaw its own fields."""
+    if (state := getattr(obj, state_proxies.STATE_ATTRIBUTE, None)) is None:
+        return obj.__dict__, {}
     names = [name for name, slot in layout.slots.items() if state[slot.index] != ABSENT]
-    values = {name: getattr(obj, name) for name in (*names, *layout.components)}
+    names += layout.components
+    values = {name: getattr(obj, name) for name in names if hasattr(obj, name)}
     return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
+
+
+def _plain_copy(proxy: PyObject, layout: _Layout) -> PyObject:
+    """Return a shallow copy of the user's own class, which does not refer to any state."""
+    obj: PyObject = object.__new__(layout.description.cls)
+    attributes, _ = _copied_state(proxy, layout)
+    for name in proxy.__dict__ | attributes:  # An eager proxy has the order that `vars` shows.
+        if name != state_proxies.PATH_ATTRIBUTE:
+            _set_attribute(obj, name, attributes[name])
+    return obj
 
 
 def _component(layout: _Layout, name: str) -> _Layout:
@@ -771,8 +791,10 @@ class _LazyComponent:
 
     def __set__(self, instance: PyObject, component: PyObject) -> None:
         root = instance if self._is_root else getattr(instance, _ROOT_ATTRIBUTE, None)
-        if root is not None:  # A copy of a component has none.
+        if hasattr(root, state_proxies.STATE_ATTRIBUTE):  # Otherwise the spec made `instance`.
             self._instances.thaw_references(root)
+            if self._name in instance.__dict__:
+                self._instances.thaw_component(root, self._layout.description.path)
         instance.__dict__[self._name] = component
 
     def __get__(self, instance: PyObject, owner: type) -> PyObject:

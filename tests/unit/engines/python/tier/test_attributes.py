@@ -241,3 +241,22 @@ def test_a_class_is_restored_after_an_interrupt_at_any_line_of_the_recorder(meth
         assert [*target_states(steps.transitions(states[0], is_replay=True))] == [states[1]]
         box = steps.runner.instances.instance_over(states[0]).f
         assert "__getattribute__" not in vars(type(box))
+
+
+PART = "class Part(Component):;;     def __init__(self, a): self.a, self.items = a, [a]"
+
+
+@pytest.mark.usefixtures("without_samples")
+@pytest.mark.parametrize("kept", ["self.part", "copy.copy(self.part)"])
+@pytest.mark.parametrize("read", ["a", "items[0]"])
+def test_a_replaced_component_is_stored_as_its_attributes_alone(kept: str, read: str) -> None:
+    start = "self.part, self.old, self.unread = Part(oneof(range(3))), None, 0"
+    claim = f"@invariant;;def low(self): return not self.old or self.old.{read} < 2"
+    result = check(spec_with(start, f"self.old = {kept};; self.part = Part(0)", claim, PART))
+    assert (result.statistics.distinct, depths(result)) == (6, {"low": 1})
+
+
+def test_an_instance_that_a_step_creates_can_be_given_a_component_and_copied() -> None:
+    step = "other = type(self)();; other.part = Part(1);; self.n = copy.copy(other).part.a"
+    result = check(spec_with("self.part, self.n = Part(0), 0", step, top=PART))
+    assert (result.statistics.distinct, depths(result)) == (2, {})

@@ -76,3 +76,17 @@ def test_a_change_to_a_slot_of_a_global_is_rejected(setup: str, step: str) -> No
 def test_an_unset_slot_is_part_of_the_state() -> None:
     step = "self.x.a = oneof((0, 1, 2));; if self.x.a == 1: del self.x.a"
     assert check(spec_with("self.x = C()", step, top=SLOTS)).statistics.distinct == 3
+
+
+def test_an_object_with_slots_can_hold_a_shared_object() -> None:
+    top = "@dataclass(slots=True, eq=False);;class Link:;;     target: object"
+    start = "self.a = Link(0);; self.b, self.is_linked = Link(self.a), False"
+    step = "self.is_linked = self.b.target == self.a"
+    result = check(spec_with(start, step, top=top))
+    assert (result.statistics.distinct, depths(result)) == (2, {})
+
+
+def test_overwriting_the_frames_of_a_process_is_an_evaluation_error() -> None:
+    worker = "@process(range(2));;def worker(self, i): yield 'wait'"
+    text = spec_with("self.n = 0", "setattr(self, 'worker', 0)", worker)
+    assert "evaluation" in depths(check(text))

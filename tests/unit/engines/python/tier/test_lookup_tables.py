@@ -48,6 +48,7 @@ def test_a_table_that_is_only_read_is_not_compared_after_each_run(table: str, re
         ("T = dict(a=[])", "for row in T.values(): row.append(1)"),
         ("T = list('ab')", "T.reverse()"),
         ("T = dict(a=1);;class C:;;     def __ror__(self, table): table.clear()", "T | C()"),
+        ("T = dict(a=1);;class C:;;     __ror__ = lambda _, table: table.clear()", "T | C()"),
         ("T = [1];;class C:;;     def __contains__(self, table): table.clear()", "T in C()"),
         ("BOX = ([],);;def sorted(box): return box[0];;T = sorted(BOX)", "BOX[0].append(1)"),
     ],
