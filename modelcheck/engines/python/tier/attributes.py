@@ -110,7 +110,7 @@ class AttributeRecorder:
         self.templates: dict[int, Template | None] = {}
         """Their new values, once they are frozen; `None` for no change."""
         # These two are keyed by `id`, and keep their objects alive.
-        self._lazy_objects: dict[int, tuple[_Origin, dict[str, PyObject], PyObject]] = {}
+        self._lazy: dict[int, tuple[_Origin, dict[str, PyObject], PyObject]] = {}
         self._containers: dict[int, tuple[_Origin, PyObject]] = {}
         self._answers: dict[_Place, _Outline] = {}
         self._hooked: set[type] = set()
@@ -124,20 +124,14 @@ class AttributeRecorder:
                 if "__getattribute__" in vars(cls):
                     type.__delattr__(cls, "__getattribute__")
             self._hooked.clear()
-            for table in (
-                self.templates,
-                self._lazy_objects,
-                self._containers,
-                self._answers,
-                self.opened,
-            ):
+            for table in self.templates, self._lazy, self._containers, self._answers, self.opened:
                 table.clear()
         self.instance = None
 
     def read_everything(self) -> None:
         """End the recording so that the run's objects can outlive it."""
         self._reads += self.opened
-        for key in [*self._lazy_objects]:
+        for key in [*self._lazy]:
             self._fill(key)
         self.stop()
 
@@ -193,7 +187,7 @@ class AttributeRecorder:
         return self._read(self._roots(field), mask)
 
     def _make_hook(self) -> Callable[[PyObject, str], PyObject]:
-        look_up, lazy_objects = object.__getattribute__, self._lazy_objects
+        look_up, lazy_objects = object.__getattribute__, self._lazy
 
         def get_attribute(obj: PyObject, name: str) -> PyObject:
             value = look_up(obj, name)
@@ -228,7 +222,7 @@ class AttributeRecorder:
                 type.__setattr__(cls, "__getattribute__", self._hook)
             obj, attributes = object.__new__(cls), origin.placeholders.copy()
             object.__setattr__(obj, "__dict__", attributes)
-            self._lazy_objects[id(obj)] = origin, attributes, obj
+            self._lazy[id(obj)] = origin, attributes, obj
             return obj
         thawers = self._heap.thawers
         items = [
@@ -241,7 +235,7 @@ class AttributeRecorder:
 
     def _fill(self, key: int) -> None:
         """Make the lazy object with this `id` an ordinary object, which reads its whole node."""
-        origin, attributes, _ = self._lazy_objects.pop(key)
+        origin, attributes, _ = self._lazy.pop(key)
         shape, children = self._heap.parts[self._ask(origin.place, origin.place.whole)]
         for name, child in zip(shape.names, children, strict=True):
             if attributes.get(name) is _UNREAD:
@@ -269,9 +263,9 @@ class AttributeRecorder:
         heap = self._heap
         if id(obj) in self._containers and depth < _MAX_DEPTH:
             return self._container_template(obj, field, depth, mask)
-        if id(obj) not in self._lazy_objects:
+        if id(obj) not in self._lazy:
             return heap.freeze(obj, mask)
-        origin, attributes, _ = self._lazy_objects[id(obj)]
+        origin, attributes, _ = self._lazy[id(obj)]
         place = origin.place
         # Under another mask its dicts have other nodes; further down it may be nested too deeply.
         is_movable = place.field == field and origin.mask == mask and depth <= len(place.path)

@@ -308,9 +308,7 @@ class MethodRunner:
                     is_same = heap.freeze(obj, -1) == node
                 except (UnsupportedObject, RecursionError):
                     is_same = False
-                if (
-                    not is_same
-                ):  # The hooks of lazy objects would look like changes to their classes.
+                if not is_same:  # The hooks of lazy objects would look like changes to classes.
                     instances.attributes.read_everything()
                 # A constant that is changed through a saved local is reported as a global.
                 if not (is_same or (instances.is_reference(alias) and instances.globals.changed())):
