@@ -16,6 +16,7 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
@@ -28,6 +29,7 @@ from modelcheck.host.resources import tune_runtime
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
+from modelcheck.semantics.interpreter.environment import PRESUMES_VALUES, ComparedValue
 from modelcheck.semantics.results.verdict import Limits
 
 SPECS: Final = Path(__file__).parent.parent / "tests" / "catalogue" / "specs" / "first_try"
@@ -251,6 +253,14 @@ def time_commands(arguments: argparse.Namespace) -> bool:
 
 def tier_search(target: str, max_states: int, timeout_s: float) -> plain_bfs.Outcome:
     """Like `plain_bfs.search`, but on the tier, with its sampled reruns and deadlock checks."""
+    PRESUMES_VALUES.set(True)  # as `mc check` does
+    with suppress(ComparedValue):
+        return _search_once(target, max_states, timeout_s)
+    PRESUMES_VALUES.set(False)
+    return _search_once(target, max_states, timeout_s)
+
+
+def _search_once(target: str, max_states: int, timeout_s: float) -> plain_bfs.Outcome:
     program = prepare_single_spec(target, ()).program
     options = Options(Limits(max_states, seconds=timeout_s), keep_going=True, limits_advice=True)
     start = time.process_time()

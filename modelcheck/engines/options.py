@@ -112,7 +112,7 @@ class EngineOptions:
     custom_cache: Cache | None = None
     """The cache of compiled code to use in place of the user's."""
     keeps_counts: bool = False
-    """Whether to do without an accelerator that may count fewer states than the Python tier."""
+    """Whether to do without the optimisations that merge states of the Python tier."""
 
     @property
     def is_sharded(self) -> bool:

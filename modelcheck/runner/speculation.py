@@ -13,6 +13,7 @@ them all (see `EncodingLimits`), and TLC stops there.
 
 The Python tier presumes that no shared object is mutated, so that sharing adds no states.  If one
 is, and the spec has processes, the next attempt records sharing, as other commands always do.
+For `mc check`, it also presumes that `is` meets no tuple or frozen record, and so interns those.
 """
 
 from __future__ import annotations
@@ -39,6 +40,8 @@ from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.interpreter.environment import (
     IS_SPECULATING,
     PRESUMES_COPIES,
+    PRESUMES_VALUES,
+    ComparedValue,
     HeldReference,
     Misspeculation,
 )
@@ -58,11 +61,13 @@ _GROWTH: Final = 3
 class Speculation:
     """What is presumed of one spec.  Repeat `attempt` until a block runs to its end."""
 
-    def __init__(self, *, is_enabled: bool) -> None:
+    def __init__(self, *, is_enabled: bool, keeps_counts: bool = True) -> None:
         """Unless it `is_enabled`, nothing is presumed, and the first attempt is the only one."""
         self._is_enabled = is_enabled
         self._integers = FIRST_INTEGERS
         self._presumes_copies = True
+        self._presumes_values = not keeps_counts
+        self._has_announced_tier = False
         self._needs_handlers = False
         self._with_options: Callable[..., LoadedFile] = cache(replace)
         """Copies a file once for the same options, so that it keeps its `lowering_errors`."""
@@ -73,16 +78,19 @@ class Speculation:
         if not self._is_enabled:
             yield context
             return
-        if not self._presumes_copies and context.on_progress is not None:
+        if self._has_announced_tier and context.on_progress is not None:
             context = replace(context, on_progress=partial(_unless_announced, context.on_progress))
         token, copies_token = IS_SPECULATING.set(True), PRESUMES_COPIES.set(self._presumes_copies)
+        values_token = PRESUMES_VALUES.set(self._presumes_values)
         try:
             file = self._with_options(
                 context.file, needs_handlers=self._needs_handlers, presumed_integers=self._integers
             )
             yield replace(context, file=file)
+        except ComparedValue:
+            self._presumes_values, self._has_announced_tier = False, True
         except HeldReference:
-            self._presumes_copies = False
+            self._presumes_copies, self._has_announced_tier = False, True
         except Misspeculation as error:
             if error.site and not self._needs_handlers:
                 self._needs_handlers = True
@@ -95,6 +103,7 @@ class Speculation:
         finally:
             IS_SPECULATING.reset(token)
             PRESUMES_COPIES.reset(copies_token)
+            PRESUMES_VALUES.reset(values_token)
 
 
 def with_presumptions(file: LoadedFile, work: Callable[[LoadedFile], _T]) -> _T:

@@ -101,6 +101,10 @@ class StepControl:
         """Whether looking up a key may insert it."""
         self.view_of_field: Callable[[PyObject, str], PyObject] | None = None
         """Replaces `getattr` for a container that is consumed at once, while views are on."""
+        self.presumes_values = False
+        """Whether tuples and frozen records are interned although the spec uses `is`."""
+        self.identity_operand: Callable[[PyObject], PyObject] = lambda obj: obj
+        """Receives and returns the right operand of each `is`."""
         self.hits: set[str] = set()
         """The probes on branches that have run; whoever reads them clears them first."""
         self.probe = self.hits.add

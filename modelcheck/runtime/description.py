@@ -237,6 +237,8 @@ class Observations:
     slow_modes: Mapping[SlowMode, Span]
     """Those that the source shows, each with a line that causes it."""
     compares_identities: bool
+    may_presume_values: bool
+    """Whether only instrumented uses of `is` could tell equal records apart."""
     inspecting_classes: frozenset[str]
     """The classes whose special methods use `vars` or `__dict__`, and "" if other code does."""
     writes_frozen_objects: bool

@@ -172,6 +172,16 @@ def is_immutable(obj: PyObject, constants: Container[int] = ()) -> bool:
     return is_frozen and all(is_immutable(child, constants) for child in children)
 
 
+def survives_interning(obj: PyObject) -> bool:
+    """Return whether `x is obj` has the same result for every `x` if equal values are merged."""
+    cls = class_of(obj)
+    if obj is None or cls is bool or is_a(obj, _SINGLETONS):
+        return True
+    if _is_frozen_dataclass(cls) or is_a(obj, (tuple, frozenset, Map, MethodType, *_PRIMITIVES)):
+        return False
+    return leaf_key(obj) is None
+
+
 def check_keys(obj: PyObject, base: PyObject) -> None:
     """Check that a set or a mapping stores each key under its present hash.
 

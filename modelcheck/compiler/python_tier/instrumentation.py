@@ -100,6 +100,11 @@ def instrument(tree: _N) -> _N:
     for node in walk(tree):  # a parent precedes its children
         defer_subsets(node)
         match node:
+            case ast.Compare(ops=operators, comparators=operands):
+                for index, right in enumerate(operands):
+                    is_identity_test = isinstance(operators[index], ast.Is | ast.IsNot)
+                    if is_identity_test and not isinstance(right, ast.Constant):
+                        operands[index] = _hook("identity_operand", right, right)
             case _ if node in annotations:
                 pass
             case ast.For():

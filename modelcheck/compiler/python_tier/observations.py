@@ -30,6 +30,7 @@ from modelcheck.ir.collection_methods import Effect, Result, methods_returning, 
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
 from modelcheck.loader.syntax.traversal import walk
+from modelcheck.runtime.control import CONTROL_NAME
 from modelcheck.runtime.description import OUTPUT_PACKAGES, ObjectDescription, Observations
 from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import EXCEPTION_LINKS
@@ -62,6 +63,8 @@ _PLAIN_MODULES: Final = (
 )
 """These reach the attributes of an argument only by name or by copying, except `_RAW_FUNCTIONS`."""
 _RAW_FUNCTIONS: Final = ("delattr", "__delattr__", "dir", "update_wrapper")
+_SEE_SHARING: Final = frozenset({"possible", "cached_property"})
+"""One tells a stutter from a change of sharing; the other stores an object in a frozen record."""
 _ACCESS_HOOKS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__getstate__")
 _ORDER_FREE_MODULES: Final = frozenset(
     f"modelcheck.guarantees.{name}"
@@ -120,11 +123,18 @@ def find_observations(
         for module, tree in zip(modules, all_trees, strict=True)
         if found and (own := {*found}.intersection(walk(tree)))
     }
+    tests = {*causes[SlowMode.IDENTITY]}
+    may_presume_values = bool(tests) and not (is_partial or raw_accesses or inspecting)
+    for module, tree in zip(local, trees, strict=True):
+        if tests and CONTROL_NAME in module.namespace:
+            tests -= {node for node in walk(tree) if isinstance(node, ast.Compare)}
+    names = (node.name if isinstance(node, ast.alias) else last_name(node) for node in nodes)
     return Observations(
         masks,
         is_reflective=is_reflective,
         slow_modes=slow_modes,
         compares_identities=is_partial or SlowMode.IDENTITY in slow_modes,
+        may_presume_values=may_presume_values and not tests and _SEE_SHARING.isdisjoint(names),
         inspecting_classes=inspecting,
         writes_frozen_objects=bool(is_partial or inspecting or causes[SlowMode.FROZEN_WRITES]),
         bypasses_attribute_lookup=is_partial or "" in inspecting or bool(raw_accesses),

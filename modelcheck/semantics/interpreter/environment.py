@@ -58,6 +58,14 @@ class HeldReference(Misspeculation):
     """A step of a spec with processes depends on sharing that its state does not record."""
 
 
+PRESUMES_VALUES: Final = ContextVar("PRESUMES_VALUES", default=False)
+"""Whether the Python tier may intern records despite `is`: the caller handles `ComparedValue`."""
+
+
+class ComparedValue(HeldReference):
+    """`is` has been applied to an immutable value, whose identity the state does not record."""
+
+
 class ActionDisabled(Exception):  # a false guard is not an error
     """The step is disabled: a guard is false, or a choice has no options.
 

@@ -58,7 +58,9 @@ from modelcheck.runtime.structure import (
     decompose,
     is_immutable,
     leaf_key,
+    survives_interning,
 )
+from modelcheck.semantics.interpreter.environment import PRESUMES_VALUES, ComparedValue
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
 
@@ -134,6 +136,15 @@ class GlobalsSnapshot:
         self._watch_library_objects()
         description.caches.constants.append(self.constants)
         description.caches.listeners.append(self._watch_result)
+        self._has_compared_value = False
+        if description.control.presumes_values:
+            description.control.identity_operand = self._check_identity_operand
+
+    def _check_identity_operand(self, obj: PyObject) -> PyObject:
+        if not survives_interning(obj) and PRESUMES_VALUES.get():
+            self._has_compared_value = True
+            raise ComparedValue
+        return obj
 
     def _is_from_library(self, obj: PyObject) -> bool:
         if is_a(obj, FunctionType):
@@ -340,6 +351,8 @@ class GlobalsSnapshot:
 
     def end_run(self) -> str | None:
         """Return `changed()`.  If nothing has, stop watching the cached values that were used."""
+        if self._has_compared_value:  # A bare `except` has caught it.
+            raise ComparedValue
         name = self.changed()
         if name is None and len(self._active) > 1:
             self._active = {self._globals: None}

@@ -93,6 +93,7 @@ class Heap:
         self.control = description.control
         self._order_mask, self._owner_paths = description.order_mask, owner_paths
         self._compares_identities = description.observations.compares_identities
+        self._records_have_identity = self._compares_identities and not self.control.presumes_values
         self._writes_frozen_objects = description.observations.writes_frozen_objects
         self._keeps_attribute_order = bool(description.observations.inspecting_classes)
         self._exception_links = description.observations.exception_links
@@ -145,7 +146,7 @@ class Heap:
         }
         self._value_collections: set[object] = {frozenset}
         """The immutable classes whose instances have only items, and no identity."""
-        if not self._compares_identities:
+        if not self._records_have_identity:
             self._value_collections.add(tuple)
         self._named_tuples: dict[type, structure.Shape] = {}
         """The other immutable subclasses of `tuple`, whose items have masks of their own."""
@@ -367,7 +368,7 @@ class Heap:
         if shape.base is object and self._writes_frozen_objects:
             return False
         is_record = (shape.base is object or shape.base is tuple) and len(children) > 0
-        return shape.is_frozen and not (is_record and self._compares_identities)
+        return shape.is_frozen and not (is_record and self._records_have_identity)
 
     def _child_masks(self, shape: structure.Shape, count: int, mask: int) -> list[int]:
         """Return the order masks of an object's `count` children.

@@ -80,6 +80,8 @@ class MethodRunner:
         self.sharers: set[int] = set()
         """The methods that have led from a state without sharing to one with it."""
         self.slow_modes = dict(description.observations.slow_modes)
+        if description.control.presumes_values:
+            self.slow_modes.pop(SlowMode.IDENTITY, None)
         self.tie_breakers: dict[Callee, None] = {}
         """The methods whose runs may have broken a tie since this was last cleared."""
         self.selection: tuple[Callee, Selector] | None = None
