@@ -84,7 +84,7 @@ def test_a_process_that_only_changes_sharing_keeps_all_states(tmp_path: Path) ->
     [
         "@invariant;;def shared(self): return caught(self.a, self.b)",
         "@action;;def pick(self, k): require(k in [int(same(self.a, self.b))])",
-        "@action(timeout=True);;def expire(self): self.n = 1.5",
+        "@action(timeout=True);;def expire(self): self.n = 0.5",
         "@constraint;;def steady(self): return old(self).n == self.n",
         "@temporal;;def differs(self): return eventually(lambda: not self.same)",
     ],
