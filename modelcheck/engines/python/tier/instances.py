@@ -30,7 +30,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
-from functools import cached_property, partial, partialmethod
+from functools import partial, partialmethod
 from operator import attrgetter
 from typing import Final, NoReturn
 
@@ -44,10 +44,17 @@ from modelcheck.engines.python.tier.entries import Entries, Probe, Table, memois
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
 from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
+from modelcheck.engines.python.tier.layouts import (
+    Layout,
+    Slot,
+    component_layout,
+    copied_state,
+    plain_copy,
+)
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.defaults import assign_defaults
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
+from modelcheck.runtime.description import ObjectDescription, SpecDescription
 from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, leaf_key
 from modelcheck.semantics.interpreter.environment import PRESUMES_COPIES, HeldReference
@@ -76,82 +83,11 @@ class _TracedState(tuple[Value, ...]):  # noqa: SLOT001  # a tuple cannot have s
         return tuple, (tuple(self),)
 
 
-@dataclasses.dataclass(eq=False)
-class Slot:
-    """An attribute of the spec or a component, and its position in a state."""
-
-    name: str
-    attribute: str
-    mask: int
-    """Its order mask (see `heap.py`)."""
-    hint: TypeHint | None
-    """Its annotation, if that has bounds to check."""
-    is_hidden: bool
-    path: tuple[str, ...] = ()
-    """The components that lead to its owner."""
-    index: int = 0
-    within_bounds: set[Node] = dataclasses.field(default_factory=set[Node])
-    """The nodes that have passed that check."""
-
-    @cached_property
-    def viewed_attribute(self) -> str:
-        """Holds the container while only views have seen it, so that a plain read is noticed."""
-        return f"view of {self.attribute}"
-
-    def owner(self, instance: PyObject) -> PyObject:
-        """Return the object that now has this attribute, if it has been created."""
-        for name in self.path:
-            instance = getattr(instance, "__dict__", {}).get(name)
-        return instance
-
-
-class _Layout:
-    """The slots of the spec or a component, and its two proxy classes."""
-
-    def __init__(self, description: ObjectDescription, spec: SpecDescription) -> None:
-        self.description = description
-        prefix = f"{description.path}." if description.path else ""
-        path = tuple(prefix.split(".")[:-1])
-        self.slots: dict[str, Slot] = {}
-        for name in (*description.fields, *description.hidden):
-            hint = description.fields.get(name)
-            bounded = hint if hint is not None and hint.has_bounds else None
-            mask = spec.order_mask(description.cls, name)
-            self.slots[name] = Slot(prefix + name, name, mask, bounded, hint is None, path)
-        names = {"", *(base.__name__ for base in description.cls.__mro__)}
-        is_inspected = not names.isdisjoint(spec.observations.inspecting_classes)
-        self.order = (
-            Slot(f"{prefix}__dict__", "", 0, None, is_hidden=True) if is_inspected else None
-        )
-        """Holds the names in `vars(self)`, if the spec may read them."""
-        self.components = {n: _Layout(part, spec) for n, part in description.components.items()}
-        self.lazy: PyObject = None
-        """Thaws each attribute on first access, so `__dict__` holds all that may have changed."""
-        self.eager: PyObject = None
-
-    def descendants(self) -> Iterator[_Layout]:
-        yield self
-        for layout in self.components.values():
-            yield from layout.descendants()
-
-    def lazy_component(self, name: str, obj: PyObject) -> _Layout | None:
-        """Return the layout of the component `name`, if `obj` is its lazy proxy."""
-        inner = self.components.get(name)
-        return inner if inner is not None and type(obj) is inner.lazy else None
-
-    def forget_fields(self, obj: PyObject) -> None:
-        for name, value in [*obj.__dict__.items()]:
-            if inner := self.lazy_component(name, value):
-                inner.forget_fields(value)
-            else:
-                del obj.__dict__[name]
-
-
 class PythonTierInstances(InstanceFactory):
     """An `InstanceFactory` that needs no types."""
 
     def __init__(self, description: SpecDescription) -> None:
-        self._root = _Layout(description.root, description)
+        self._root = Layout(description.root, description)
         self._layouts = [*self._root.descendants()]
         slots = [slot for layout in self._layouts for slot in layout.slots.values()]
         slots += [layout.order for layout in self._layouts if layout.order is not None]
@@ -207,7 +143,7 @@ class PythonTierInstances(InstanceFactory):
         slot_descriptor: PyObject = getattr(self._root.lazy, state_proxies.STATE_ATTRIBUTE)
         self._set_state: PyObject = slot_descriptor.__set__
 
-    def _make_classes(self, layout: _Layout) -> None:
+    def _make_classes(self, layout: Layout) -> None:
         """Create the eager and the lazy subclass for the spec or a component."""
         path, names = layout.description.path, [*layout.description.fields, *layout.components]
 
@@ -227,14 +163,14 @@ class PythonTierInstances(InstanceFactory):
         for name, component in layout.components.items():
             namespace[name] = _LazyComponent(self, name, component)
         if layout.description.cls.__getstate__ is object.__getstate__:
-            namespace["__getstate__"] = partialmethod(_copied_state, layout)
+            namespace["__getstate__"] = partialmethod(copied_state, layout)
         layout.lazy = state_proxies.lookalike_subclass(layout.description.cls, namespace)
         if layout.description.cls.__getattribute__ is object.__getattribute__:
             for name in layout.description.fields:
                 self.viewable_slots[layout.lazy, name] = layout.slots[name]
         for proxy in layout.eager, layout.lazy:
             self.globals.watch_class(proxy)
-            self.heap.proxies[proxy] = partial(_plain_copy, layout=layout)
+            self.heap.proxies[proxy] = partial(plain_copy, layout=layout)
 
     # Thawing
 
@@ -256,7 +192,7 @@ class PythonTierInstances(InstanceFactory):
         return instance
 
     def _eager_instance(self, state: InternedState) -> PyObject:
-        owners: dict[_Layout, PyObject] = {
+        owners: dict[Layout, PyObject] = {
             layout: object.__new__(layout.eager) for layout in self._layouts
         }
         for layout, owner in owners.items():
@@ -438,7 +374,7 @@ class PythonTierInstances(InstanceFactory):
         except (UnsupportedObject, RecursionError):
             return False
 
-    def _has_state(self, layout: _Layout, obj: PyObject, state: InternedState) -> bool:
+    def _has_state(self, layout: Layout, obj: PyObject, state: InternedState) -> bool:
         for name, value in obj.__dict__.items():
             if (slot := layout.slots.get(name)) is not None:
                 if slot.index in self.attributes.opened:
@@ -459,7 +395,7 @@ class PythonTierInstances(InstanceFactory):
         """
         self._root.forget_fields(instance)
 
-    def _freeze_object(self, layout: _Layout, obj: PyObject, nodes: list[Node]) -> None:
+    def _freeze_object(self, layout: Layout, obj: PyObject, nodes: list[Node]) -> None:
         """Freeze the spec or a component into `nodes`, and note each slot in `writes`.
 
         Of a lazy instance only `__dict__` is frozen.  Any other must have all its fields.
@@ -478,7 +414,7 @@ class PythonTierInstances(InstanceFactory):
                     if slot.is_hidden and node != obj.modelcheck_state[slot.index]:
                         _check_arguments(layout.description, obj)
                 else:
-                    self._freeze_object(_component(layout, name), value, nodes)
+                    self._freeze_object(component_layout(layout, name), value, nodes)
             return
         path, cls = layout.description.path, layout.description.cls
         if class_of(obj) not in (layout.eager, cls):
@@ -486,7 +422,7 @@ class PythonTierInstances(InstanceFactory):
             raise Unfreezable(problem, "create each component once, with one class")
         _check_arguments(layout.description, obj)
         for name in attributes_of(obj).keys() - slots.keys() - {"__orig_class__"}:
-            _component(layout, name)  # Any other attribute is refused.
+            component_layout(layout, name)  # Any other attribute is refused.
         for name, slot in slots.items():
             if slot.is_hidden:
                 value = attributes_of(obj).get(name, _UNSET)
@@ -506,7 +442,7 @@ class PythonTierInstances(InstanceFactory):
                 raise OutOfBounds(message)
             self._freeze_object(component, attributes_of(obj)[name], nodes)
 
-    def _thawed_fields(self, layout: _Layout, obj: PyObject) -> Iterator[tuple[Slot, PyObject]]:
+    def _thawed_fields(self, layout: Layout, obj: PyObject) -> Iterator[tuple[Slot, PyObject]]:
         """Yield the slots that have an object, each with it, without thawing any more."""
         for name, slot in layout.slots.items():
             is_default = type(obj) is not layout.lazy and not slot.is_hidden and hasattr(obj, name)
@@ -521,7 +457,7 @@ class PythonTierInstances(InstanceFactory):
         self.heap.root = instance
         try:
             for name in attributes_of(instance).keys() - self._root.slots.keys():
-                _component(self._root, name)
+                component_layout(self._root, name)
             for slot, obj in self._thawed_fields(self._root, instance):
                 if slot.index in self.processes:
                     for place, value in self.heap.frames.saved_values(obj):
@@ -697,34 +633,6 @@ class PythonTierInstances(InstanceFactory):
             return None
 
 
-def _copied_state(obj: PyObject, layout: _Layout) -> tuple[dict[str, PyObject], ...]:
-    """Return the `__getstate__` of a lazy instance, whose copy must not thaw its own fields."""
-    if (state := getattr(obj, state_proxies.STATE_ATTRIBUTE, None)) is None:
-        return obj.__dict__, {}
-    names = [name for name, slot in layout.slots.items() if state[slot.index] != ABSENT]
-    names += layout.components
-    values = {name: getattr(obj, name) for name in names if hasattr(obj, name)}
-    return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
-
-
-def _plain_copy(proxy: PyObject, layout: _Layout) -> PyObject:
-    """Return a shallow copy of the user's own class, which does not refer to any state."""
-    obj: PyObject = object.__new__(layout.description.cls)
-    attributes, _ = _copied_state(proxy, layout)
-    for name in proxy.__dict__ | attributes:  # An eager proxy has the order that `vars` shows.
-        if name != state_proxies.PATH_ATTRIBUTE:
-            _set_attribute(obj, name, attributes[name])
-    return obj
-
-
-def _component(layout: _Layout, name: str) -> _Layout:
-    """Return the layout of a component.  Raises: `Unfreezable` if `name` is none."""
-    if name not in layout.components:
-        problem = f"`{name}` is set on `{layout.description.cls.__name__}`, but is not a field"
-        raise Unfreezable(problem, f"declare it in the class: `{name}: object = None`")
-    return layout.components[name]
-
-
 class _NoState(dict[int, Node]):
     """Stands for the state of an instance whose fields must not be read."""
 
@@ -736,7 +644,7 @@ class _LazyField:
     """A non-data descriptor that thaws a field; an instance attribute takes precedence."""
 
     def __init__(
-        self, instances: PythonTierInstances, slot: Slot, layout: _Layout, *, is_root: bool
+        self, instances: PythonTierInstances, slot: Slot, layout: Layout, *, is_root: bool
     ) -> None:
         heap, reads = instances.heap, instances.reads
         self._is_in_group = instances.is_in_group
@@ -785,7 +693,7 @@ class _LazyField:
 class _LazyComponent:
     """A descriptor that creates a component over its owner's state."""
 
-    def __init__(self, instances: PythonTierInstances, name: str, layout: _Layout) -> None:
+    def __init__(self, instances: PythonTierInstances, name: str, layout: Layout) -> None:
         self._instances, self._name, self._layout = instances, name, layout
         self._is_root = layout.description.path == name
 
