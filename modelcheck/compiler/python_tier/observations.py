@@ -63,8 +63,8 @@ _PLAIN_MODULES: Final = (
 )
 """These reach the attributes of an argument only by name or by copying, except `_RAW_FUNCTIONS`."""
 _RAW_FUNCTIONS: Final = ("delattr", "__delattr__", "dir", "update_wrapper")
-_SEE_SHARING: Final = frozenset({"possible", "cached_property"})
-"""One tells a stutter from a change of sharing; the other stores an object in a frozen record."""
+_SEE_SHARING: Final = frozenset({"possible", "cached_property", "__eq__"})
+"""They detect a stutter; store an object in a frozen record; are skipped for the same object."""
 _ACCESS_HOOKS: Final = ("__getattr__", "__getattribute__", "__setattr__", "__getstate__")
 _ORDER_FREE_MODULES: Final = frozenset(
     f"modelcheck.guarantees.{name}"
@@ -124,17 +124,16 @@ def find_observations(
         if found and (own := {*found}.intersection(walk(tree)))
     }
     tests = {*causes[SlowMode.IDENTITY]}
-    may_presume_values = bool(tests) and not (is_partial or raw_accesses or inspecting)
+    may_presume_values = bool(tests) and not (opaque or raw_accesses or inspecting)
     for module, tree in zip(local, trees, strict=True):
         if tests and CONTROL_NAME in module.namespace:
             tests -= {node for node in walk(tree) if isinstance(node, ast.Compare)}
-    names = (node.name if isinstance(node, ast.alias) else last_name(node) for node in nodes)
     return Observations(
         masks,
         is_reflective=is_reflective,
         slow_modes=slow_modes,
         compares_identities=is_partial or SlowMode.IDENTITY in slow_modes,
-        may_presume_values=may_presume_values and not tests and _SEE_SHARING.isdisjoint(names),
+        may_presume_values=may_presume_values and not tests and not _may_see_sharing(nodes, root),
         inspecting_classes=inspecting,
         writes_frozen_objects=bool(is_partial or inspecting or causes[SlowMode.FROZEN_WRITES]),
         bypasses_attribute_lookup=is_partial or "" in inspecting or bool(raw_accesses),
@@ -146,6 +145,22 @@ def find_observations(
             name for name in EXCEPTION_LINKS if source_analyses.names_attribute(nodes, name)
         ),
     )
+
+
+def _may_see_sharing(nodes: Sequence[ast.AST], root: ObjectDescription) -> bool:
+    """Return whether anything but an identity test may reveal that equal records are one object."""
+    names = (x.name if isinstance(x, ast.alias | ast.FunctionDef) else last_name(x) for x in nodes)
+    if not _SEE_SHARING.isdisjoint(names):
+        return True
+    # Two bound methods are equal only if they have the same object.
+    own = {cls.__name__ for cls in root.cls.__mro__}
+    classes = (x for x in nodes if isinstance(x, ast.ClassDef) and x.name not in own)
+    functions = (x for cls in classes for x in cls.body if isinstance(x, ast.FunctionDef))
+    methods = {x.name for x in functions if "property" not in map(last_name, x.decorator_list)}
+    called = {x.func for x in nodes if isinstance(x, ast.Call)}
+    fetched = {x.attr for x in nodes if isinstance(x, ast.Attribute) and x not in called}
+    literals = {x.value for x in nodes if isinstance(x, ast.Constant)}
+    return not methods.isdisjoint(fetched | literals)
 
 
 def _may_escape(nodes: Sequence[ast.AST], owner: ObjectDescription) -> bool:

@@ -93,3 +93,21 @@ def test_claims_domains_and_observers_of_stuttering_keep_all_states(
     extra: str, tmp_path: Path
 ) -> None:
     assert counts(sharing_spec("Frozen(self.n)", CELLS, extra), tmp_path) == (4, 4)
+
+
+@pytest.mark.parametrize(
+    ("member", "test"),
+    [
+        ("def __eq__(self, other): return self is other", "self.a in [self.b]"),
+        ("def method(self): ...", "self.a.method == self.b.method"),
+        ("def method(self): ...", "getattr(self.a, 'method') == getattr(self.b, 'method')"),
+        (
+            "import pickle",
+            "len({self.a.pickle.dumps([self.a.n, x.n]) for x in (self.a, self.b)}) < 2",
+        ),
+    ],
+)
+def test_sharing_that_is_observed_without_is_stays_in_the_state(member, test, tmp_path):
+    text = sharing_spec("Frozen((self.n, 1))", test)
+    text = text.replace("class Frozen: n: int", f"class Frozen:\n    n: tuple\n    {member}")
+    assert counts(text, tmp_path) == (4, 4)
