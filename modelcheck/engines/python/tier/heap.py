@@ -338,8 +338,8 @@ class Heap:
 
     def decompose(self, obj: PyObject) -> tuple[structure.Shape, list[PyObject]]:
         """Return the shape and children of an object as the heap stores them."""
-        if plain_copy := self.proxies.get(type(obj)):
-            obj = plain_copy(obj)
+        if detached_copy := self.proxies.get(type(obj)):
+            obj = detached_copy(obj)
         shape, children = structure.decompose(
             obj,
             keeps_order=self._keeps_attribute_order,

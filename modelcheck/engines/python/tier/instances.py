@@ -49,7 +49,7 @@ from modelcheck.engines.python.tier.layouts import (
     Slot,
     component_layout,
     copied_state,
-    plain_copy,
+    detached_copy,
 )
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.defaults import assign_defaults
@@ -170,7 +170,7 @@ class PythonTierInstances(InstanceFactory):
                 self.viewable_slots[layout.lazy, name] = layout.slots[name]
         for proxy in layout.eager, layout.lazy:
             self.globals.watch_class(proxy)
-            self.heap.proxies[proxy] = partial(plain_copy, layout=layout)
+            self.heap.proxies[proxy] = partial(detached_copy, layout=layout)
 
     # Thawing
 

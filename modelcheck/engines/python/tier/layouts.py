@@ -9,6 +9,7 @@ from functools import cached_property
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.tier.errors import Unfreezable
 from modelcheck.engines.python.tier.heap import ABSENT, Node
+from modelcheck.lang.order import class_of
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
 from modelcheck.runtime.structure import PyObject
 
@@ -94,9 +95,9 @@ def copied_state(obj: PyObject, layout: Layout) -> tuple[dict[str, PyObject], ..
     return values | obj.__dict__, {state_proxies.STATE_ATTRIBUTE: state}
 
 
-def plain_copy(proxy: PyObject, layout: Layout) -> PyObject:
-    """Return a shallow copy of the user's own class, which does not refer to any state."""
-    obj: PyObject = object.__new__(layout.description.cls)
+def detached_copy(proxy: PyObject, layout: Layout) -> PyObject:
+    """Return a shallow copy of a proxy that does not refer to any state."""
+    obj: PyObject = object.__new__(class_of(proxy))  # as `==` compares classes
     attributes, _ = copied_state(proxy, layout)
     for name in proxy.__dict__ | attributes:  # An eager proxy has the order that `vars` shows.
         if name != state_proxies.PATH_ATTRIBUTE:

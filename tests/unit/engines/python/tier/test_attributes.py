@@ -260,3 +260,10 @@ def test_an_instance_that_a_step_creates_can_be_given_a_component_and_copied() -
     step = "other = type(self)();; other.part = Part(1);; self.n = copy.copy(other).part.a"
     result = check(spec_with("self.part, self.n = Part(0), 0", step, top=PART))
     assert (result.statistics.distinct, depths(result)) == (2, {})
+
+
+def test_a_replaced_component_equals_its_equal_successor():
+    top = "@dataclass;;class Part(Component):;;     a: int"
+    claim = "@invariant;;def equal(self): return self.old in (None, self.part)"
+    step = "self.old = self.part;; self.part = Part(0)"
+    assert depths(check(spec_with("self.part, self.old = Part(0), None", step, claim, top))) == {}
