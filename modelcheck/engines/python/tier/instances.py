@@ -401,7 +401,8 @@ class PythonTierInstances(InstanceFactory):
         Of a lazy instance only `__dict__` is frozen.  Any other must have all its fields.
         """
         slots, freeze = layout.slots, self.heap.freeze
-        if type(obj) is layout.lazy:
+        # A component that was stored as data has no state to fall back on.
+        if type(obj) is layout.lazy and hasattr(obj, state_proxies.STATE_ATTRIBUTE):
             for name, value in obj.__dict__.items():
                 slot = slots.get(name)
                 if slot is not None:
@@ -417,7 +418,7 @@ class PythonTierInstances(InstanceFactory):
                     self._freeze_object(component_layout(layout, name), value, nodes)
             return
         path, cls = layout.description.path, layout.description.cls
-        if class_of(obj) not in (layout.eager, cls):
+        if class_of(obj) not in (layout.eager, layout.lazy, cls):
             problem = f"`self.{path}` is a `{class_of(obj).__name__}`, not a `{cls.__name__}`"
             raise Unfreezable(problem, "create each component once, with one class")
         _check_arguments(layout.description, obj)

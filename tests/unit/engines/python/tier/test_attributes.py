@@ -267,3 +267,10 @@ def test_a_replaced_component_equals_its_equal_successor():
     claim = "@invariant;;def equal(self): return self.old in (None, self.part)"
     step = "self.old = self.part;; self.part = Part(0)"
     assert depths(check(spec_with("self.part, self.old = Part(0), None", step, claim, top))) == {}
+
+
+def test_a_stored_component_can_be_put_back():
+    step = "self.part, self.old = (self.old, None) if self.old else (Part(0), self.part)"
+    top = "class Part(Component):;;     def __init__(self, n): self.n = n; self.items = [n]"
+    result = check(spec_with("self.part = Part(1);; self.old = None", step, top=top))
+    assert (result.statistics.distinct, depths(result)) == (2, {})
