@@ -62,8 +62,21 @@ def next_ignored(
     spans = [error.span for error in diagnostics if _may_follow_from_annotation(error)]
     for module in file.local_modules():
         if failures := {span for span in spans if _is_in_function(span, module)}:
-            ignored = _suspect_annotations(module, failures).union(ignored or ())
+            suspects = _suspect_annotations(module, failures)
+            ignored = suspects.difference(_bounded_namesakes(file, suspects)).union(ignored or ())
     return ignored
+
+
+def _bounded_namesakes(file: LoadedFile, keys: frozenset[_AnnotationKey]) -> Iterator[str]:
+    """Yield the texts among `keys` that some module uses for an annotation with bounds.
+
+    A text applies to the processes of all modules, and each may have its own alias `Count`.
+    """
+    for module in file.local_modules():
+        for annotation, _ in _annotation_uses(module):
+            text = ast.unparse(annotation)
+            if text in keys and restricts_values(evaluate_annotation(text, module.namespace)):
+                yield text
 
 
 def _may_follow_from_annotation(error: Diagnostic) -> bool:

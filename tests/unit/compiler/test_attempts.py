@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from modelcheck.cli.main import run
 from modelcheck.compiler import pipeline, tiers
 from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.tiers import select_tier
@@ -256,3 +257,42 @@ def test_presuming_strings_keeps_the_inferred_types(monkeypatch: pytest.MonkeyPa
     file = load_spec_file(Path("table.py"), {}, text=text)
     assert pipeline.lower(replace(file, presumed_integers=frozenset({0})), "Table").is_speculative
     assert starts.call_count == 1
+
+
+BOUNDED_ALIAS = """
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck import *
+T = Annotated[int, Interval(ge=0, le=1)]
+class Base(Spec):
+    n: int = 0
+    @process
+    def count(self):
+        k: T = 0
+        yield "a"
+        k += 2
+        yield "b"
+        self.n = k
+"""
+UNBOUNDED_ALIAS = """
+from modelcheck import *
+from base import Base
+T = list[int]
+class S(Base):
+    up: set[int] = {1}
+    @process
+    def other(self):
+        x: T = self.up - {2}
+        yield "c"
+        self.n = len(x)
+    @invariant
+    def ok(self):
+        return self.n < 5
+"""
+
+
+def test_an_ignored_annotation_leaves_the_bound_of_its_namesake(tmp_path: Path, capsys) -> None:
+    (tmp_path / "base.py").write_text(BOUNDED_ALIAS, "utf-8")
+    (tmp_path / "s.py").write_text(UNBOUNDED_ALIAS, "utf-8")
+    run(["check", str(tmp_path / "s.py"), "--cross-check", "off"])
+    assert "violated: evaluation" in capsys.readouterr().out
