@@ -136,7 +136,8 @@ def _largest_fields(parts: tuple[PartProfile, ...]) -> Iterator[str]:
         within = takewhile(lambda part: part.nesting > 0, parts[index + 1 :])
         # `[*]`, `.keys()` and `.values()` say little, so look through them for attributes.
         named = [part for part in within if not part.path.endswith(("[*]", "()"))]
-        outermost = [part for part in named if part.nesting == named[0].nesting][:_SHORT_ITEMS]
+        least = min((part.nesting for part in named), default=0)
+        outermost = [part for part in named if part.nesting == least][:_SHORT_ITEMS]
         details = ", ".join(
             f"{child.path.removeprefix(field.path)} {child.values:,}" for child in outermost
         )

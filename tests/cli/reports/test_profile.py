@@ -14,7 +14,8 @@ from modelcheck.cli.main import run
 from modelcheck.commands.check.profile import sampling
 from modelcheck.commands.check.profile.advice import suggest_cuts
 from modelcheck.commands.check.profile.parts import Part
-from modelcheck.ir.values import MapValue, Record
+from modelcheck.ir.values import BagValue, MapValue, Record
+from modelcheck.report.profile import _largest_fields
 from modelcheck.runner.spec_runner import SpecRun
 
 SPEC = """
@@ -190,3 +191,26 @@ def test_a_dict_that_is_stored_as_pairs_has_keys_and_values(check):
     profile = json.loads(check("--profile", "--json", "--engine", "native", spec=spec))["profile"]
     values = {part["path"]: part["values"] for part in profile["parts"]}
     assert (values["arrivals"], values["arrivals.keys()"], values["arrivals[*]"]) == (16, 8, 3)
+
+
+VOTE, ACK = Record("Vote", (), ()), Record("Ack", (), ())
+
+
+def test_duplicates_in_a_bag_count_for_their_kind():
+    bags = {BagValue([(VOTE, copies), (ACK, 1)]): copies for copies in range(1, 7)}
+    (votes,) = Part("net", bags).children
+    assert (votes.path, votes.count, votes.summary(6).high) == ("net[Vote]", 6, 6)
+
+
+def test_removals_from_two_fields_are_not_attributed_to_one():
+    full, empty = frozenset({VOTE}), frozenset()
+    fields = [Part(name, {full: 0, empty: 1}) for name in ("left", "right")]
+    steps = [((full, full), (empty, full)), ((full, full), (full, empty))] * 3
+    assert "only removes from" not in " ".join(suggest_cuts(fields, {"lose": steps}))
+
+
+def test_the_short_profile_names_the_outermost_parts_even_if_they_are_smaller():
+    entries = [(Record("K", ("id",), (n,)), Record("V", ("bit",), (n % 2,))) for n in range(3)]
+    field = Part("table", {MapValue([entry]): 0 for entry in entries})
+    parts = tuple(part.summary(None) for part in field.walk())
+    assert [*_largest_fields(parts)] == ["`table` 3 ([*].bit 2)"]

@@ -78,15 +78,14 @@ def _discarded_messages(fields: Sequence[Part], steps: Steps) -> Iterator[str]:
         if len(removals) < _MIN_STEPS:
             continue
         field = removals[0].field
-        if len(removals) == len(pairs):
+        messages = [message for source, message in removals if source is field]
+        if len(messages) == len(pairs):
             yield (
                 f"`{action}` only removes from `{field.path}`: if a message may simply never "
                 "arrive and the network is never full, safety claims do not need this action"
             )
         else:
-            kinds = sorted(
-                {field.kinds[message] for _, message in removals if message in field.kinds}
-            )
+            kinds = sorted({field.kinds[message] for message in field.kinds.keys() & messages})
             yield (
                 f"`{action}` removes some {', '.join(kinds) or 'members'} from `{field.path}` with "
                 "no other effect: discard a message once its receiver will always ignore it "

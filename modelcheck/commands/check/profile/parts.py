@@ -121,7 +121,7 @@ class Part:
         for member in members(value):
             groups[self.kinds[member]].append(member)
         for kind, group in groups.items():
-            yield f"[{kind}]", frozenset(group) if isinstance(value, frozenset) else tuple(group)
+            yield f"[{kind}]", _restricted(value, group)
 
     def _pieces(self, value: Value) -> Iterator[tuple[str, Value]]:
         """Yield the pieces of a value, each after its selector: the suffix for its path."""
@@ -165,6 +165,13 @@ def members(value: Value) -> Collection[Value]:
     if isinstance(value, val.BagValue):
         return [member for member, _ in value.counts]
     return value if isinstance(value, (tuple, frozenset)) and type(value) is not val.Text else ()
+
+
+def _restricted(collection: Value, kept: list[Value]) -> Value:
+    """Return a set, list or bag with only the members `kept`."""
+    if isinstance(collection, val.BagValue):
+        return val.BagValue((member, collection.count(member)) for member in kept)
+    return frozenset(kept) if isinstance(collection, frozenset) else tuple(kept)
 
 
 def _attributes(value: Value) -> Iterator[tuple[str, Value]]:
