@@ -66,11 +66,12 @@ class Column:
 
     def select(self, value: Value, follow: Callable[[Value], Value] = lambda value: value) -> Value:
         """Return this part of the field's value, or `ABSENT`.  `follow` resolves references."""
+        value = follow(value)
         for name in self.path:
             # A bag holds a missing element zero times.
             default = 0 if isinstance(value, BagValue) else ABSENT
-            parts = (part for key, part in _entries(follow(value)) if name in _spellings(key))
-            value = next(parts, default)
+            parts = (part for key, part in _entries(value) if name in _spellings(key))
+            value = follow(next(parts, default))
         return value
 
 
@@ -85,6 +86,8 @@ class Projection:
 
     def project(self, state: State) -> tuple[Value, ...]:
         """Return the value of each column."""
+        if self.is_whole:  # Every shared object is shown at its own place.
+            return state
         follow = _References(self.fields, state).follow
         return tuple(column.select(state[column.field], follow) for column in self.columns)
 

@@ -5,13 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Final, TypeAlias
 
 import pytest
 from support.fixtures import Mc, Write
 
-from modelcheck.ir.values import Record
+from modelcheck.ir.values import Atom, BagValue, Record
 from modelcheck.report.processes.data_flow import unrelated_steps
+from modelcheck.report.traces.projection import parse_projection
 from modelcheck.report.traces.step_table import ElidedSteps, elide_steps
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.trace import Step, Trace
@@ -280,3 +282,11 @@ def test_a_lasso_lists_calls_with_the_same_false_guard_once(
 def test_an_early_return_is_explained_without_a_second_conjunction(output_of: Runner) -> None:
     body = "if self.done:\n            return False\n        return True"
     assert "because since" not in output_of(PING.replace("return not self.done", body), "check", 12)
+
+
+def test_a_projection_shows_the_object_behind_a_reference() -> None:
+    fields = [SimpleNamespace(name=name, type=None) for name in ("bag", "alias")]
+    bag = BagValue([(1, 2)])
+    state = bag, Atom("reference", "<self.bag>", 0)
+    assert parse_projection(fields, "alias,alias[1],alias[7]").project(state) == (bag, 2, 0)
+    assert parse_projection(fields, None).project(state) == state
