@@ -127,8 +127,7 @@ def mutate(
             if isinstance(plan, RejectedSpec):
                 yield plan
                 continue
-            done = scheduler.wait_for(number)
-            yield _result(plan, done, request, is_interrupted=scheduler.is_interrupted)
+            yield _result(plan, scheduler.wait_for(number), request)
 
 
 class _Scheduler:
@@ -151,7 +150,7 @@ class _Scheduler:
         self._total = sum(len(plan.mutations) for plan in plans.values())
         self._checked: dict[int, dict[int, _Checked]] = {number: {} for number in plans}
         """For each plan, the finished mutants by position."""
-        self.is_interrupted = False
+        self._is_interrupted = False
         self._processes = processes
         self._waiting = [
             _Batch(number, range(len(plan.mutations))[begin : begin + _BATCH_SIZE])
@@ -169,10 +168,10 @@ class _Scheduler:
         """Return the mutants of a plan by position, once all are checked or Ctrl-C has arrived."""
         checked, count = self._checked[number], len(self._plans[number].mutations)
         try:
-            while len(checked) < count and not self.is_interrupted:
+            while len(checked) < count and not self._is_interrupted:
                 self._advance()
         except KeyboardInterrupt:
-            self.is_interrupted = True
+            self._is_interrupted = True
             self.close()
         return [checked[position] for position in sorted(checked)]
 
@@ -224,9 +223,7 @@ class _Scheduler:
             self._on_mutant(checked.mutant)
 
 
-def _result(
-    plan: _MutationPlan, done: list[_Checked], request: MutateRequest, *, is_interrupted: bool
-) -> MutationResult:
+def _result(plan: _MutationPlan, done: list[_Checked], request: MutateRequest) -> MutationResult:
     """Return the result of a spec, after the notes on what has cut it short."""
     mutants = tuple(checked.mutant for checked in done)
     if plan.cutoff is not None:
@@ -237,10 +234,11 @@ def _result(
         request.on_note(
             f"a mutant is undecided after {implicit_limit:,} states; `--max-states` sets this limit"
         )
-    if is_interrupted:
+    cutoff = plan.cutoff
+    if len(done) < len(plan.mutations):  # Only Ctrl-C leaves a mutation without a result.
+        cutoff = Reason.INTERRUPTED
         request.on_note(f"interrupted after {len(done)} of {len(plan.mutations)} mutants")
     seconds = sum(checked.seconds for checked in done)
-    cutoff = Reason.INTERRUPTED if is_interrupted else plan.cutoff
     return MutationResult(plan.spec, plan.module, plan.source, mutants, seconds, plan.floor, cutoff)
 
 

@@ -12,6 +12,7 @@ from support.documents.json_schema import schema_errors
 from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
+from modelcheck.commands.mutate import command
 from modelcheck.commands.mutate.command import MutateRequest, mutate
 from modelcheck.commands.mutate.operators import find_mutations
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, MutationKind, MutationResult
@@ -22,7 +23,7 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec, presuming
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.semantics.interpreter.environment import Presumptions
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.span import diff_lines
 
@@ -482,3 +483,16 @@ def test_a_presumption_that_fails_in_the_original_does_not_restart_the_mutant(tm
     runner = MutantRunner(spec, path, Limits(states=1000))
     vars(runner)["_original_code"] = None  # as if a limit had ended its search
     assert runner.check_mutant(unnamed).status is MutantStatus.UNDECIDED
+
+
+def test_ctrl_c_leaves_a_later_spec_complete_if_its_mutants_are(tmp_path, monkeypatch) -> None:
+    def finish_second_spec(scheduler) -> None:
+        for position, mutation in enumerate(scheduler._plans[1].mutations):
+            scheduler._record(1, position, command._Checked(Mutant(mutation, MutantStatus.SAME), 0))
+        raise KeyboardInterrupt
+
+    for name in ("first.py", "second.py"):
+        (tmp_path / name).write_text(SPEC, "utf-8")
+    monkeypatch.setattr(command._Scheduler, "_advance", finish_second_spec)
+    results = mutate(MutateRequest(str(tmp_path)), lambda *_: None)
+    assert [result.cutoff for result in results] == [Reason.INTERRUPTED, None]
