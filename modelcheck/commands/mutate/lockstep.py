@@ -262,7 +262,9 @@ def find_difference(mutant: Side, original: Side) -> Difference | None:
                 if states in parents:  # Most pairs are known, so look before building a `_Pair`.
                     continue
                 target = _Pair(*states)
-                # Only a symmetry of both sides merges pairs, and it preserves any difference.
+                # If one side has no ignored local, its view determines its state.  Merged pairs
+                # then differ by one permutation, which preserves any difference.  If both sides
+                # have some, the permutations may differ, and a difference can be missed.
                 orbit = mutant.orbit(target.mutant), original.orbit(target.original)
                 if orbit not in orbits and not is_excluded(pair, target):
                     orbits.add(orbit)

@@ -34,7 +34,7 @@ def bind_patch_targets(tree: ast.Module, variable: str) -> None:
     """Route calls of `patch` through `bind`, with the modules in the new global `variable`."""
     nodes = walk(tree)
     aliases = {alias.asname for alias in of_type(nodes, ast.alias) if alias.name == "patch"}
-    names = {"patch", *aliases}
+    names = {"patch", *aliases}  # A plain import adds `None`, which equals no node's name.
     for call in of_type(nodes, ast.Call):
         # Search the whole callee: an earlier rewrite may have made it `hook(patch.dict)`.
         if not names.isdisjoint(map(unqualified_name, ast.walk(call.func))):

@@ -85,7 +85,11 @@ class _Link(NamedTuple):
 
 
 def node_records(normal: NormalModule) -> dict[ty.Type, Expr]:
-    """Return `nodes[p]` by its type, for each field that maps a sort to records."""
+    """Return `nodes[p]` by its type, for each field that maps a sort to records.
+
+    A half-updated record has only its type to tell where it is stored.  If two fields share that
+    type, the last is taken, and a wrong guess only costs candidates.
+    """
     nodes: dict[ty.Type, Expr] = {}
     for field in vocabulary.field_reads(normal):
         match field.type:
