@@ -168,6 +168,14 @@ class ProofTask:
             (goal, results[goal.name]) for goal in self.placeholder_goals if goal.name in results
         ]
 
+    def record(self, attempt: Attempt) -> None:
+        """Keep an attempt for the claims that a limit may leave open.  The latest is preferred."""
+        self.recorded.append(attempt)
+
+    def record_last_resort(self, attempt: Attempt) -> None:
+        """Keep an attempt for the claims that no other recorded attempt decides."""
+        self.recorded.insert(0, attempt)
+
     def report(self, stage: str) -> None:
         """Show the user what is being done."""
         self.deadline.begin_phase(stage)
@@ -184,7 +192,7 @@ class ProofTask:
         if not self.searched_names.issuperset(pending):
             self.report("searching for counterexamples")
             search = find_counterexamples(self.spec, pending, deadline)
-            self.recorded.append(Attempt(violations=search.violations))
+            self.record(Attempt(violations=search.violations))
             known |= search.violations
         return replace(search, violations=known)
 

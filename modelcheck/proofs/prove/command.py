@@ -195,10 +195,10 @@ def _decide_claims(task: ProofTask) -> tuple[ProofTask, Result, list[Attempt]]:
             if _needs_prover(task):
                 task = _with_evaluation(task)
                 attempt = _attempt_proof(task)
-                task.recorded.append(attempt)
+                task.record(attempt)
                 if not task.request.find and (wider := _with_evaluation(task)) is not task:
                     task, attempt = wider, _attempt_proof(wider)  # the encoding was narrowed
-                    task.recorded.append(attempt)
+                    task.record(attempt)
             result = build_result(task, attempt)
     except cancellation.CANCELLATIONS as error:  # usually during encoding
         result = build_result(task, attempt.abandon(stop_reason(error)))
@@ -276,7 +276,7 @@ def _search_first(task: ProofTask) -> ProofTask:
         search = find_counterexamples(task.spec, names, deadline, max_states)
     except (ConfigError, SpecError):  # a spec that cannot be searched may still have a proof
         return task
-    task.recorded.append(Attempt(violations=search.violations))
+    task.record(Attempt(violations=search.violations))
     is_final = search.is_complete or (max_states is None and not deadline.has_expired)
     return replace(task, first_search=search, searched_names=frozenset(names if is_final else ()))
 
@@ -337,7 +337,7 @@ def _certify_inference(task: ProofTask, attempt: Attempt) -> Attempt:
     is_over = attempt.is_abandoned or attempt.stopped is Reason.INTERRUPTED
     if is_over or attempt.reachable_set or not task.request.wants_certificate:
         return attempt
-    task.recorded.append(attempt)
+    task.record(attempt)
     task.report("writing the certificate")
     proved = tuple(proved_goals(attempt.proofs))
     conjuncts = dict.fromkeys(x for name in proved for x in attempt.invariants.get(name, ()))

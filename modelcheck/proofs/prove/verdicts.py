@@ -203,7 +203,7 @@ def keep_violations(task: ProofTask, found: Attempt) -> None:
 
     Those that need other parameters than the declared ones are not sent.
     """
-    task.recorded.append(found)
+    task.record(found)
     keeper = spec_runner.violation_keeper(task.spec, task.request.cross_check)
     has_values = any(isinstance(proof, Refuted) and proof.values for _, proof in found.proofs)
     if keeper is not None and (found.proofs or found.violations) and not has_values:

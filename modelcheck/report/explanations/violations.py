@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import ast
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Final, assert_never
@@ -18,7 +18,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Arith, Compare, Domain, Expr, Membership
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Function
-from modelcheck.ir.values import Value, format_value
+from modelcheck.ir.values import MapValue, Record, Value, format_selector, format_value, is_frame
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.liveness import explain_liveness_violation
 from modelcheck.report.explanations.source_text import (
@@ -29,7 +29,7 @@ from modelcheck.report.explanations.source_text import (
 )
 from modelcheck.report.phrases import binding_lead
 from modelcheck.report.terminal import wrap_words
-from modelcheck.report.traces.record_display import object_places, readable_records
+from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import diff_states
 from modelcheck.semantics import state_measures, truth_explanation
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
@@ -163,8 +163,8 @@ def _explain_invariant(
         explanation = truth_explanation.explain_claim(module, claim, binding, last, old)
     except EvaluationError:
         return []
-    places = {*object_places(module, last)}
-    earlier = {*object_places(module, old or ())} - places
+    places = {*_object_places(module, last)}
+    earlier = {*_object_places(module, old or ())} - places
     places |= {(f"old(self).{place}", value) for place, value in earlier}
     return replace(formatter, places=frozenset(places)).to_lines(explanation, lead)
 
@@ -616,3 +616,25 @@ def _labeled_lines(label: str, label_width: int, texts: list[str], width: int) -
     lines = [line for text in texts for line in wrap_words(text, max(20, width - indent))]
     first = f"  {label:<{label_width}}  " if label_width else "  "
     return [f"{' ' * indent if number else first}{line}" for number, line in enumerate(lines)]
+
+
+def _object_places(module: Module, state: State) -> Iterator[tuple[str, Record]]:
+    """Yield the place of each mutable object in a state, such as `nodes[Server1]`, and the object.
+
+    The members of sets and the locals of processes are skipped, since no expression names them.
+    `state` may be empty, which is how a caller says that there is no previous state.
+    """
+    classes = {name for name, style in module.record_styles if style.is_object}
+
+    def visit(place: str, value: Value) -> Iterator[tuple[str, Record]]:
+        if isinstance(value, Record) and not is_frame(value.type_name):
+            if value.type_name in classes:
+                yield place, value
+            for name, part in zip(value.names, value.values, strict=True):
+                yield from visit(place + format_selector(name), part)
+        elif isinstance(value, (MapValue, tuple)):
+            for key, part in enumerate(value) if isinstance(value, tuple) else value.items:
+                yield from visit(f"{place}[{format_value(key)}]", part)
+
+    for field, value in zip(module.fields, state, strict=False):
+        yield from visit(field.name, value)

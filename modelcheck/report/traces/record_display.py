@@ -1,4 +1,4 @@
-"""Show the records of a trace to a reader: with the names of their fields, or by their place.
+"""Show the records of a trace with the names of their fields, and without the hidden ones.
 
 By default, `format_value` prints a record by position: `Append(1, True)`. While a `RecordDisplay`
 (`ir/values.py`) is applied, it can print `Append(term=1, catchup=True)`, and leave out the fields
@@ -9,21 +9,19 @@ Unequal records in one report must never look the same. If `Job` hides `id`, and
 jobs that differ only in it, the `id` is shown after all. This is why a display is built from all
 the steps that the renderer will print.
 
-`object_places` lets the explanation of a violation say `nodes[Server1]` in place of a whole object.
-
 Tests: `tests/unit/report/test_record_display.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
 
 from modelcheck.ir import values as val
 from modelcheck.ir.module import Module
 from modelcheck.semantics.results.verdict import Result
-from modelcheck.semantics.trace import State, Step, Trace
+from modelcheck.semantics.trace import Step, Trace
 
 _P = ParamSpec("_P")
 _R = TypeVar("_R")
@@ -76,25 +74,3 @@ def record_display(module: Module, steps: Iterable[Step]) -> val.RecordDisplay:
             if isinstance(part, val.Record):
                 display.lookalikes.setdefault(display.visible_part(part), set()).add(part)
     return display
-
-
-def object_places(module: Module, state: State) -> Iterator[tuple[str, val.Record]]:
-    """Yield the place of each mutable object in a state, such as `nodes[Server1]`, and the object.
-
-    The members of sets and the locals of processes are skipped, since no expression names them.
-    `state` may be empty, which is how a caller says that there is no previous state.
-    """
-    classes = {name for name, style in module.record_styles if style.is_object}
-
-    def visit(place: str, value: val.Value) -> Iterator[tuple[str, val.Record]]:
-        if isinstance(value, val.Record) and not val.is_frame(value.type_name):
-            if value.type_name in classes:
-                yield place, value
-            for name, part in zip(value.names, value.values, strict=True):
-                yield from visit(place + val.format_selector(name), part)
-        elif isinstance(value, (val.MapValue, tuple)):
-            for key, part in enumerate(value) if isinstance(value, tuple) else value.items:
-                yield from visit(f"{place}[{val.format_value(key)}]", part)
-
-    for field, value in zip(module.fields, state, strict=False):
-        yield from visit(field.name, value)

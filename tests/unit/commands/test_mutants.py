@@ -6,6 +6,7 @@ import json
 import os
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from support.documents.json_schema import schema_errors
@@ -486,13 +487,18 @@ def test_a_presumption_that_fails_in_the_original_does_not_restart_the_mutant(tm
 
 
 def test_ctrl_c_leaves_a_later_spec_complete_if_its_mutants_are(tmp_path, monkeypatch) -> None:
-    def finish_second_spec(scheduler) -> None:
-        for position, mutation in enumerate(scheduler._plans[1].mutations):
-            scheduler._record(1, position, command._Checked(Mutant(mutation, MutantStatus.SAME), 0))
+    def finish_second_spec(_function, work, _processes, sent, collect):
+        if not work:
+            return
+        plan, _ = work[1]
+        mutants = (Mutant(mutation, MutantStatus.SAME) for mutation in plan.mutations)
+        sent[1] = [SimpleNamespace(mutant=mutant, seconds=0) for mutant in mutants]
+        collect()
+        yield 1, None
         raise KeyboardInterrupt
 
     for name in ("first.py", "second.py"):
         (tmp_path / name).write_text(SPEC, "utf-8")
-    monkeypatch.setattr(command._Scheduler, "_advance", finish_second_spec)
+    monkeypatch.setattr(command, "run_in_parallel", finish_second_spec)
     results = mutate(MutateRequest(str(tmp_path)), lambda *_: None)
     assert [result.cutoff for result in results] == [Reason.INTERRUPTED, None]

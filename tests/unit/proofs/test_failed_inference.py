@@ -10,7 +10,7 @@ from modelcheck.cli.main import run
 from modelcheck.limits import CancelledError
 from modelcheck.proofs.prove import command
 from modelcheck.proofs.prove.attempt import Attempt
-from modelcheck.proofs.prove.explanation.small_models import SmallModel
+from modelcheck.proofs.prove.explanation.small_models import ModelSearch
 from modelcheck.proofs.prove.methods import all_sizes
 from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.semantics.results.verdict import Reason
@@ -150,7 +150,7 @@ def test_a_timeout_while_explaining_one_claim_leaves_the_others_proved(prove, mo
         raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr(all_sizes, "search_lemmas", lambda *_: None)
-    monkeypatch.setattr(SmallModel, "solve", time_out)
+    monkeypatch.setattr(ModelSearch, "solve", time_out)
     assert "proved evaluation" in prove("s.py::Relay --for-all Node")
 
 

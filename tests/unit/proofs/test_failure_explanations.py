@@ -226,7 +226,8 @@ def test_the_model_of_a_query_about_one_state_has_no_step(tmp_path):
         [shipped.element_type], lambda p: ~shipped.contains(p)
     )
     query = Query("at rest", has_pre_state=True, premise=(), failure=~is_empty)
-    (state,) = prover.make_explainer(prover.prove(), print).find_model(query, {}).trace.states
+    tracer = prover.make_explainer(prover.prove(), print).tracer()
+    (state,) = tracer.find_model(query, {}).trace.states
     assert [*map(len, state)] == [1, 0, 0, 1]  # `claim` demands that it is ordered too
 
 

@@ -10,7 +10,7 @@ from modelcheck.proofs.first_order.bounded_sorts import BoundedSearch, WindowedS
 from modelcheck.proofs.first_order.induction import InductionProver, NotInductive
 from modelcheck.proofs.first_order.native_instantiation import NativeRefuter
 from modelcheck.proofs.prove.command import prove_all
-from modelcheck.proofs.prove.explanation.small_models import SmallModel
+from modelcheck.proofs.prove.explanation.small_models import ModelSearch
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds
@@ -163,8 +163,8 @@ def test_a_counterexample_that_needs_the_window_is_found_and_shown(load, monkeyp
     results = prover.prove_all(["claim"])
     assert results["helper"].expansion is results["claim"].expansion is WindowedSorts
     conditions, query = prover.conditions, prover.failed_queries["helper"]
-    model = SmallModel(conditions, query, {"Guest": 1}, Deadline(None), WindowedSorts)
-    assert model.solve(conditions.lemmas.values(), conditions.spec.fields.values())
+    search = ModelSearch(conditions, query, {"Guest": 1}, Deadline(None), WindowedSorts)
+    model = search.solve(conditions.lemmas.values(), conditions.spec.fields.values())
     assert model.decode(conditions.spec.fields["ordered"]) == frozenset()
     assert len(model.decode(query.step.after.fields["packed"])) == 1
 

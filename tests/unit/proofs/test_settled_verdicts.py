@@ -25,7 +25,7 @@ from modelcheck.proofs.liveness.ranking_search import RankingSearch
 from modelcheck.proofs.prove import command, errors
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.find import all_sizes_search, search_errors
-from modelcheck.proofs.prove.methods import all_sizes, inference
+from modelcheck.proofs.prove.methods import all_sizes, inference, trial_proofs
 from modelcheck.proofs.prove.preparation import parameterized_encoding
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
@@ -266,7 +266,7 @@ def test_side_conditions_that_time_out_on_new_lemmas_leave_an_earlier_proof(monk
         stopper.index = 0
         return EncodingLimits(*arguments)
 
-    monkeypatch.setattr(all_sizes, "EncodingLimits", expire)
+    monkeypatch.setattr(trial_proofs, "EncodingLimits", expire)
     options = {"find": True, "properties": ("easy",), "cross_check": 4, **FOR_ALL}
     assert proved_names(stopper.run(prove, name="Tally", **options)) == {"easy"}
 
@@ -402,6 +402,6 @@ def test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes(monkeypatch)
         monkeypatch.setattr(parameterized_encoding, "check_uniform", raising(refusal))
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(all_sizes, "_adopt_lemmas", interrupt)
+    monkeypatch.setattr(trial_proofs.TrialProof, "adopt", interrupt)
     result = prove(find=True, cross_check=0, **FOR_ALL)
     assert proved_names(result) == {"given", "easy", "evaluation"}

@@ -189,7 +189,7 @@ def _length(value: Value) -> int | None:
 def _kinds(values: Collection[Value]) -> dict[Value, str]:
     """Return the kind of each value, or nothing unless they are records of several kinds."""
     records = [value for value in values if isinstance(value, val.Record)]
-    if not records or len(records) < len(values):
+    if len(records) < len(values):
         return {}
     kinds: dict[Value, str] = {record: _kind(record) for record in records}
     if len(set(kinds.values())) > 1:

@@ -8,7 +8,7 @@ answer is the first of these that applies:
 
 1. `Refuted`.  A first-order model is no trace of the class.  But if it has three nodes, the spec is
    loaded with three nodes and searched briefly, and a violation there refutes the claim.
-2. An `InductionFailure` of the claim: a minimal counterexample to induction (`small_models.py`).
+2. An `InductionFailure` of the claim: a minimal counterexample to induction (`query_traces.py`).
 3. The `InductionFailure` of a lemma, if the claim only *waits* for that lemma.
 4. `Unknown`, with a message that says what the undecided query asks.
 
@@ -20,62 +20,51 @@ For example, the claim `shipped <= ordered` needs the lemma `packed <= ordered`,
 not preserve.  Houdini drops the lemma, and then the claim at `ship`.  With the lemma assumed, the
 claim is inductive.  So it waits, and the user sees the step `pack`.
 
-Such a second try assumes unproved lemmas, so its `Proved` must never leave this module.
-`explain` returns an `_Explanation`, so the type checker enforces that.
+Such a second try assumes unproved lemmas, so nothing here can prove a claim.  All wording about
+temporal claims comes from `liveness/diagnosis.py`.
 
 Tests: `tests/unit/proofs/test_failure_explanations.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
-from itertools import chain, takewhile
-from typing import Any, Final, TypeAlias, cast
+from itertools import takewhile
+from typing import TypeAlias
 
-from modelcheck.ir.module import Module
+from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.types import SetType
-from modelcheck.ir.values import Atom, MapValue, format_value
-from modelcheck.proofs import budgets
-from modelcheck.proofs.first_order.bounded_sorts import BoundedSorts
-from modelcheck.proofs.first_order.environment import SideConditions
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.proofs.first_order.induction import NotInductive
-from modelcheck.proofs.first_order.signature import sort_size_constant
-from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
-from modelcheck.proofs.first_order.values import Value as SymbolicValue
 from modelcheck.proofs.first_order.verification_conditions import DERIVATION, Query
 from modelcheck.proofs.induction.k_induction import (
     Goal,
     InductionFailure,
-    Proved,
     Refuted,
-    awaited_failure,
 )
 from modelcheck.proofs.liveness import diagnosis
 from modelcheck.proofs.liveness.rule import Rule
-from modelcheck.proofs.proof_form.pipeline import ProofForm
 from modelcheck.proofs.prove.assumptions.assumption_analysis import has_limit
-from modelcheck.proofs.prove.assumptions.assumption_witnesses import SMALL_SIZE
-from modelcheck.proofs.prove.explanation.small_models import SmallModel
+from modelcheck.proofs.prove.explanation.query_traces import SIZE_BOUNDS, QueryTracer
 from modelcheck.proofs.prove.explicit import counterexamples
-from modelcheck.proofs.prove.explicit.early_failures import LARGER_QUOTA
-from modelcheck.proofs.prove.induction import InductionProver
+from modelcheck.proofs.prove.explicit.refutation import Refuter
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import LivenessHints, negative_parameters
-from modelcheck.semantics.results.verdict import Reason, Violated
-from modelcheck.semantics.trace import State, Step, Trace, format_binding
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.semantics.results.proof import LivenessHints
+from modelcheck.semantics.results.verdict import Reason
+from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 
-_Sizes: TypeAlias = Mapping[str, int]
 _Explanation: TypeAlias = Refuted | InductionFailure | Unknown
-_SIZE_BOUNDS: Final = (1, 2, 4)
-"""The bound on the sorts in each search for a model.  The last admits `N > 3 * F` with a fault."""
+
+
+@frozen
+class _Waiting:
+    """A claim is inductive given these failed lemmas, in the order in which they failed."""
+
+    lemmas: tuple[str, ...]
 
 
 @dataclass(eq=False)
@@ -87,7 +76,16 @@ class FailureExplainer:
     rule: Rule
     """The encoder of temporal claims.  It also has the proof form, with or without any."""
     induction: FirstOrderProver
-    """The prover for all sizes, after its run.  Its results must not change: `retry` copies it."""
+    """The prover for all sizes, after its run.  It is only read, since `retry` works on a copy.
+
+    A claim is proved by several *queries*, such as one for each action.  By the name of a claim,
+
+    - `failures` has why it was dropped: `NotInductive` with the sizes of a model, or `Unknown`;
+    - `failed_queries` has the query at which that happened, unless the claim was never tried;
+    - `cores` has its proved queries, each with the `names` of the lemmas that it cites;
+    - `conditions.invariants` has it if others may assume it, and `conditions.left_out` if it has
+      no encoding.
+    """
     quotas: Collection[str]
     """The parameters with an integer for each element of a sort, which the proof leaves open."""
     add_note: Callable[[str], None]
@@ -97,12 +95,13 @@ class FailureExplainer:
 
     def __post_init__(self) -> None:
         self.deadline = self.induction.deadline
-        self._sorts = self.induction.conditions.spec.signature.open_sorts
-        # Several claims may wait for the same lemma.
-        self._diagnose_once, self._search_once = cache(self._diagnose), cache(self._search)
+        integers = {*self.names}.difference(self.induction.conditions.spec.signature.open_sorts)
+        self._refuter = Refuter(self.spec, integers, self.quotas, self.deadline, self.add_note)
         self._false_claims: set[str] = set()
-        """The lemmas that an explanation does not assume.  `_diagnose` and `_explain_waiting` add
-        to them.  An earlier diagnosis stays valid, but it may wait for one of the new members."""
+        """The lemmas that an explanation does not assume.  This only grows."""
+        self._diagnose_once = cache(self._diagnose)
+        """Several claims may wait for one lemma, and a diagnosis takes seconds.  If a lemma turns
+        out false, only a `_Waiting` for it is outdated, and `_explain_waiting` repeats that."""
 
     def explain(self, goal: Goal, result: NotInductive | Unknown) -> _Explanation:
         """Return a counterexample, a counterexample to induction, or why there is neither."""
@@ -113,7 +112,7 @@ class FailureExplainer:
         if isinstance(result, Unknown) and not self._has_failed_query(goal.name):
             return result
         proof = self._diagnose_once(goal.name)
-        if isinstance(proof, Proved):
+        if isinstance(proof, _Waiting):
             proof = self._explain_waiting(goal.name, proof)
         assumptions = self.induction.conditions.assumptions
         # An assumption may be compiled with an unrolled loop or a finite table.  Beyond those it
@@ -124,50 +123,44 @@ class FailureExplainer:
             return replace(proof, message=f"{proof.message}; {note}")
         return proof
 
-    def _explain_waiting(self, name: str, conditional: Proved) -> _Explanation:
-        """Explain a claim whose `conditional` proof cites lemmas that have failed.
-
-        What breaks such a lemma may break the claim too, so the claim is searched at those sizes.
-        """
-        awaited = conditional.lemmas
+    def _explain_waiting(self, name: str, waiting: _Waiting) -> _Explanation:
+        """Explain a claim by the failure of a lemma that it waits for, directly or not."""
+        awaited = waiting.lemmas
         # The lemma that failed first is the likeliest cause, and each diagnosis takes seconds.
         if awaited and isinstance(cause := self._diagnose_once(awaited[0]), InductionFailure):
-            return self._refute(name, cause.values) or replace(cause, violated_lemma=awaited[0])
+            return self._blame(name, awaited[0], cause)
         if false := {lemma for lemma in awaited if isinstance(self._diagnose_once(lemma), Refuted)}:
             # These are false only with other constants than the declared ones.
             self._false_claims.update(false)
             proof = self._diagnose(name)  # The cached diagnosis has assumed them.
-            if not isinstance(proof, Proved):
+            if not isinstance(proof, _Waiting):
                 return proof
             awaited = proof.lemmas
-        if failure := awaited_failure(name, self._diagnose_once):
-            return self._refute(name, failure.values) or failure
+        for lemma in depth_first([name], self._awaited_by):
+            if isinstance(cause := self._diagnose_once(lemma), InductionFailure):
+                return self._blame(name, lemma, cause)
         return Unknown(Reason.UNKNOWN, f"waits for {quote_names(awaited) or 'a lemma'}")
 
-    def find_model(
-        self,
-        query: Query,
-        sizes: _Sizes,
-        claim: str = "",
-        expansion: type[BoundedSorts] = BoundedSorts,
-    ) -> InductionFailure | None:
-        """Return a small model of `query` and all lemmas, trying at most these `sizes` first.
+    def _awaited_by(self, name: str) -> tuple[str, ...]:
+        result = self._diagnose_once(name)
+        return result.lemmas if isinstance(result, _Waiting) else ()
 
-        Its trace has the state, and then the step if the query is about an action.  A model with a
-        negative parameter is the last resort, since it seldom shows what the user means.
+    def _blame(self, name: str, lemma: str, cause: InductionFailure) -> _Explanation:
+        """Return the lemma's failure, unless the claim `name` is itself false at those sizes."""
+        return self._refuter.refute(name, cause.values) or replace(cause, violated_lemma=lemma)
 
-        `claim` is the owner of the query, and matters only if it is temporal.  Pass the `expansion`
-        with which the prover found its own model, since z3 may find none with another.
-        """
-        negative = None
-        for least in _SIZE_BOUNDS:
-            bounds = {sort: max(least, sizes.get(sort, 1)) for sort in self._sorts}
-            with suppress(EncodingError):  # a field that no query reads may have no encoding
-                model = self._solve_within(query, bounds, claim, expansion)
-                if model and not negative_parameters(model.values.items()):
-                    return model
-                negative = negative or model
-        return negative
+    def tracer(self) -> QueryTracer:
+        """Return the search for traces that satisfy all lemmas not yet known to be false."""
+        return QueryTracer(
+            self.spec.loaded.module,
+            self.names,
+            self.quotas,
+            self.induction.conditions,
+            self.rule,
+            self.hints.claims,
+            frozenset(self._false_claims),
+            self.deadline,
+        )
 
     def _has_failed_query(self, name: str) -> bool:
         """Return whether a claim failed at a query.  One refuted beforehand was never tried."""
@@ -182,8 +175,8 @@ class FailureExplainer:
             if not self._has_failed_query(name) or self._refute_at_own_sizes(name)
         }
 
-    def _diagnose(self, name: str) -> _Explanation | Proved:
-        """Try a failed claim with all lemmas.  `Proved` only names the failed ones that it uses."""
+    def _diagnose(self, name: str) -> _Explanation | _Waiting:
+        """Try a failed claim again, with all lemmas that are not known to be false."""
         if refuted := self._refute_at_own_sizes(name):
             return refuted
         self._false_claims |= self._find_false_claims()  # Only the first call has to search.
@@ -197,7 +190,7 @@ class FailureExplainer:
             if name not in prover.failures:
                 cited = {lemma for core in prover.cores[name].values() for lemma in core.names}
                 cited.discard(name)
-                return Proved(k=1, lemmas=tuple(lemma for lemma in failures if lemma in cited))
+                return _Waiting(tuple(lemma for lemma in failures if lemma in cited))
         return self._explain_query(name, prover.failed_queries[name], prover.failures[name])
 
     def _explain_query(
@@ -205,19 +198,21 @@ class FailureExplainer:
     ) -> _Explanation:
         """Explain the query at which a claim fails even with all lemmas."""
         known = result if isinstance(result, NotInductive) else NotInductive({})
-        cases = *diagnosis.forwarding_queries(self.rule, query), query  # the most telling first
-        models = (self.find_model(case, known.sizes, name, known.expansion) for case in cases)
+        # If a temporal claim may never end, a step that passes a message on is the best example.
+        cases = *diagnosis.forwarding_queries(self.rule, query), query
+        tracer = self.tracer()
+        models = (tracer.find_model(case, known.sizes, name, known.expansion) for case in cases)
         failure = next(filter(None, models), None)
         # Only the query of a temporal claim has a `meaning`.
         meaning = diagnosis.describe_failure(self.rule, self.hints, name, query)
         unassumed = tuple(self._describe_unassumed()) if query.has_pre_state else ()
         if failure:
-            if refuted := self._refute(name, failure.values):
+            if refuted := self._refuter.refute(name, failure.values):
                 return refuted
             if query.has_pre_state:
                 return replace(failure, meaning=meaning, remarks=(*failure.remarks, *unassumed))
             if not meaning:  # A query without a pre-state is about an initial state.
-                return self._refute_initially(name, failure)
+                return self._refuter.refute_initially(name, failure)
         if isinstance(result, Unknown):
             undecided = self._describe_undecided(name, query, result)
             return replace(result, message="; ".join((undecided, *unassumed)))
@@ -227,7 +222,7 @@ class FailureExplainer:
         values = {**result.sizes, **constants}
         where = f"with {counterexamples.format_sizes(values)}" if values else "for some size"
         message = "; ".join((f"not inductive {where}, at `{query.name}`", *unassumed))
-        return self._refute(name, values) or Unknown(Reason.UNKNOWN, message)
+        return self._refuter.refute(name, values) or Unknown(Reason.UNKNOWN, message)
 
     def _with_open_question(self, name: str, unknown: Unknown) -> Unknown:
         """Name the query at which a claim was stuck before a limit, if it was."""
@@ -243,9 +238,9 @@ class FailureExplainer:
         question = diagnosis.describe_question(self.rule, self.hints, name, query)
         text = (
             f"the solver could not decide {question}, and found no counterexample with up to "
-            f"{_SIZE_BOUNDS[-1]} elements in a sort"
+            f"{SIZE_BOUNDS[-1]} elements in a sort"
         )
-        if query.name == DERIVATION:
+        if query.name == DERIVATION:  # It asks whether the lemmas imply the claim in one state.
             return f"{text}. {diagnosis.resting_advice(self.rule)}"
         meaning = diagnosis.describe_failure(self.rule, self.hints, name, query)
         return "; ".join(filter(None, (meaning, text, unknown.message)))
@@ -264,158 +259,8 @@ class FailureExplainer:
                     "not for every set"
                 )
 
-    def _solve_within(
-        self, query: Query, bounds: _Sizes, claim: str, expansion: type[BoundedSorts]
-    ) -> InductionFailure | None:
-        """Return a minimal model of `query` and the lemmas, with sorts no larger than `bounds`."""
-        conditions, step = self.induction.conditions, query.step
-        system, is_temporal = conditions.spec, claim in self.hints.claims
-        arguments = {
-            # The symbol of an argument is its name, followed by `!` and a suffix.  To declare that
-            # symbol again gives the very terms that the query has.
-            symbol.rpartition("!")[0]: system.signature.declare_value(type_, symbol)
-            for symbol, type_ in (step.arguments if step else ())
-        }
-        if query.name == DERIVATION and is_temporal:
-            # The query quantifies over the claim's arguments, but only constants can be shown.
-            side = SideConditions(cardinalities={**conditions.cardinalities})
-            arguments, is_pending = diagnosis.pending_instance(self.rule, claim, side)
-            query = replace(query, failure=is_pending)
-            conditions = replace(conditions, cardinalities=side.cardinalities)
-        model = SmallModel(conditions, query, bounds, self.deadline, expansion)
-        lemmas = (
-            lemma for name, lemma in conditions.lemmas.items() if name not in self._false_claims
-        )
-        if not model.solve(lemmas, (*system.fields.values(), *arguments.values())):
-            return None
-        values = self._parameter_values(model)
-        reader = _ModelReader(
-            model, system, self.spec.loaded.module, self.rule.form, query, arguments
-        )
-        remarks, trace = [*reader.remarks()], reader.trace()
-        # For a temporal claim, `diagnosis` puts the query into words.
-        if step and query.name != step.action and not is_temporal:
-            remarks.append(f"failed obligation: {query.name}")
-        loop = self.rule.form.forgetful_loop(trace.steps[-1].action)
-        return InductionFailure(
-            k=1, trace=trace, values=values, remarks=tuple(remarks), forgetful_loop=loop
-        )
-
-    def _parameter_values(self, model: SmallModel) -> dict[str, Any]:
-        """Return the sizes, symbolic integers and quotas with which to load the spec."""
-        constants, sorts = self.induction.conditions.spec.constants, self._sorts
-        values: dict[str, Any] = {sort: model.integer(sort_size_constant(sort)) for sort in sorts}
-        values |= {name: model.decode(constants[name]) for name in self.names if name not in sorts}
-        for quota in self.quotas:
-            entries = cast("MapValue", model.decode(constants[quota])).items
-            values[quota] = tuple(entry for _, entry in entries)
-        return values
-
     def _refute_at_own_sizes(self, name: str) -> Refuted | None:
         """Search at the sizes at which Houdini dropped a claim, with the declared constants."""
         if not isinstance(result := self.induction.failures[name], NotInductive):
             return None
-        # The declared quotas may be too small for the failure.
-        larger = {**result.sizes, **dict.fromkeys(self.quotas, LARGER_QUOTA)}
-        return self._refute(name, result.sizes) or self._refute(name, larger)
-
-    def _refute(self, name: str, values: Mapping[str, int]) -> Refuted | None:
-        """Return a violation of a claim, if a brief search finds one with these parameters."""
-        integers = {*self.names}.difference(self._sorts)
-        if any(abs(values.get(integer, 0)) > SMALL_SIZE for integer in integers):
-            return None  # such a model may be too large to search
-        if (violation := self._search_once(name, **values)) is None:
-            return None
-        return Refuted(violation.trace, values, lasso=violation if violation.loop else None)
-
-    def _refute_initially(self, name: str, failure: InductionFailure) -> _Explanation:
-        """Ask z3 for the choices of `@init` that violate a claim, since a search may miss them."""
-        with suppress(ConfigError):  # not every spec has an encoding at a fixed size
-            if spec := counterexamples.try_instantiate_spec(self.spec, failure.values):
-                # Unlike `self.induction`, this prover is for one size, so its models are traces.
-                (_, proof), *_ = InductionProver(spec, self.deadline).prove_claims([name])
-                if isinstance(proof, Refuted):
-                    return replace(proof, values=failure.values)
-        return failure
-
-    def _search(self, name: str, /, **values: int) -> Violated | None:
-        """Search one model.  `values` are keywords because `_search_once` cannot hash a dict."""
-        if (spec := counterexamples.try_instantiate_spec(self.spec, values)) is None:
-            return None
-        deadline = self.deadline.with_processor_budget(budgets.REFUTATION_S)
-        search = counterexamples.find_counterexamples(spec, [name], deadline)
-        result = search.violations.get(name)
-        if not result and search.stopped is Reason.TIME and not self.deadline.has_expired:
-            self.add_note(counterexamples.OVER_BUDGET_NOTE)
-        return result.verdict if result and isinstance(result.verdict, Violated) else None
-
-
-@dataclass(eq=False)
-class _ModelReader:
-    """Turns the solved `model` of `query` into a trace of the user's `module`, with remarks."""
-
-    model: SmallModel
-    system: FirstOrderSystem
-    module: Module
-    form: ProofForm
-    query: Query
-    arguments: Mapping[str, SymbolicValue]
-    """The arguments of the query's step, or else those of the temporal claim that is pending."""
-
-    def __post_init__(self) -> None:
-        step, decode = self.query.step, self.model.decode
-        # `@init` is the step without an action.  It has no pre-state, so its result is shown.
-        first_state = step.after if step and not step.action else self.system.pre_state
-        self._first_fields = first_state.fields
-        self._binding = tuple((name, decode(value)) for name, value in self.arguments.items())
-
-    def trace(self) -> Trace:
-        """Return the first state, followed by the step if the query is about an action."""
-        first = Step(action=None, arguments=(), choices=(), state=self._state(self._first_fields))
-        step = self.query.step
-        if step is None or step.action is None:
-            return Trace((first,))
-        # `verification_conditions` uses this very object in the query that the step does not raise.
-        if self.query.failure is step.raises:
-            state, error = None, "an evaluation error"
-        else:
-            state, error = self._state(step.after.fields), None
-        return Trace(
-            (first, Step(step.action, self._binding, choices=(), state=state, error=error))
-        )
-
-    def remarks(self) -> Iterator[str]:
-        """Yield the facts about the model that the trace cannot show."""
-        step, signature = self.query.step, self.system.signature
-        # The compiler tells locals of one name apart by a suffix after a dot.
-        arguments = format_binding(
-            [(name.partition(".")[0], value) for name, value in self._binding]
-        )
-        if arguments and not step:
-            yield f"the claim is pending for {arguments}"
-        for constant in self.module.constants:  # In a proof, `ROOT = one(Node)` is any element.
-            atom = constant.value
-            if isinstance(atom, Atom) and atom.type_name in signature.named_elements:
-                element = self.model.decode(signature.encode_atom(atom))
-                yield format_binding([(constant.name, element)])
-        # The proof form counts the items of a list in a hidden field.  In an unreachable state the
-        # two may disagree, which the trace alone would not show.
-        for counter in self.form.counters:
-            key = ".".join(("item", *counter.attributes))
-            counts = self.model.decode(self._first_fields[counter.name])
-            yield f"`{counter.field.name}` counts as {format_value(counts)} by `{key}`"
-        if step and step.action:
-            yield from self._describe_fragment(step.action, arguments)
-
-    def _state(self, fields: Mapping[str, SymbolicValue]) -> State:
-        """Decode the fields that the user has declared; the proof form has more."""
-        return tuple(self.model.decode(fields[field.name]) for field in self.module.fields)
-
-    def _describe_fragment(self, action: str, arguments: str) -> Iterator[str]:
-        """Yield what part of an action a step is, if the action is split at its loops."""
-        if cuts := self.form.cuts.get(action):
-            yield f"the step ends if it reaches the loop in line {cuts[0].loop.span.line}"
-        for cut in chain.from_iterable(self.form.cuts.values()):
-            if any(fragment.name == action for fragment in cut.fragments):
-                where = f"the step starts at the loop in line {cut.loop.span.line}"
-                yield f"{where}, with {arguments}" if arguments else where
+        return self._refuter.refute_at_sizes(name, result.sizes)

@@ -1,8 +1,8 @@
 """Find a minimal finite model of a first-order query, and decode it into values of the spec.
 
-`failures.py` uses this to show a counterexample to induction.  The prover's own model cannot be
+`query_traces.py` uses this to show a counterexample to induction.  The prover's own model cannot be
 shown: its sets of integers may be infinite, it may satisfy a lemma only at the integers that were
-tried, and most of it is noise.  So `SmallModel` solves the query again, in three steps:
+tried, and most of it is noise.  So the query is solved again, in three steps:
 
 1. Make the model finite.  `BoundedSorts` bounds the sorts.  A list gets a greatest length, and each
    integer in a set or a key of a dict must equal one of a few unknowns, the *keys*.
@@ -13,6 +13,12 @@ tried, and most of it is noise.  So `SmallModel` solves the query again, in thre
 For example, let a step require `100 in x`, for an `x: set[int]`.  Step 1 asserts that `x` is within
 the four keys.  Step 2 tries `key not in x` for each, and succeeds for all but one, which must be
 100.  Step 3 gives `{100}`.
+
+`ModelSearch` takes steps 1 and 2, and returns a `SmallModel` for step 3.  A new kind of value needs
+a case in both `ModelSearch._bound_value` and `SmallModel.decode`.
+
+A type has one *family* for each shape of its values.  For `Ping | Vote`, one family has the `value`
+`Vote(n)`, the `bound` variable `n`, and the `guard` that `n` is within its type.
 
 Once a model is found, `_model` satisfies every assertion in the solver.  So if the effort runs out
 during step 2, the result is still a model of the query, only a larger one.  Step 1 may exclude all
@@ -34,7 +40,12 @@ from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import values as fo
 from modelcheck.proofs.first_order.bounded_sorts import BoundedSorts
-from modelcheck.proofs.first_order.signature import ValuePredicate, forall, sort_size_constant
+from modelcheck.proofs.first_order.signature import (
+    Signature,
+    ValuePredicate,
+    forall,
+    sort_size_constant,
+)
 from modelcheck.proofs.first_order.verification_conditions import (
     Query,
     VerificationConditions,
@@ -43,6 +54,7 @@ from modelcheck.proofs.first_order.verification_conditions import (
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Sat, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.source.frozen import frozen
 
 _MAX_KEYS: Final = 4
 """How many different integers the sets and the keys of a pre-state may contain."""
@@ -68,14 +80,11 @@ class _Preference(NamedTuple):
     formula: Formula
 
 
-class SmallModel:
-    """A model of `query`, in which no sort exceeds its size in `bounds`.
+class ModelSearch:
+    """The search for a model of `query`, in which no sort exceeds its size in `bounds`.
 
-    Call `solve` once, since its assertions are never retracted, and then `decode` or `integer`.
-
-    The `_bound_*` methods both assert bounds and give preferences.  Most are generators, which
-    assert nothing until they are consumed.  A new kind of value needs a case in both `_bound_value`
-    and `decode`.
+    `expansion` is the class whose `expand` replaces each quantifier over a sort by its instances.
+    Call `solve` only once, since its assertions are never retracted.
     """
 
     def __init__(
@@ -98,8 +107,8 @@ class SmallModel:
         self._model: Term = None
         """The z3 model from the last satisfiable check."""
 
-    def solve(self, lemmas: Iterable[Formula], shown: Iterable[fo.Value]) -> bool:
-        """Return whether a model is found.  It minimises the constants, the sizes, then `shown`.
+    def solve(self, lemmas: Iterable[Formula], shown: Iterable[fo.Value]) -> SmallModel | None:
+        """Return a model, if one is found.  It minimises the constants, the sizes, then `shown`.
 
         `shown` must have every field of the pre-state and every argument that will be decoded.  A
         collection that is left out may be infinite, and `decode` would show only a part of it.
@@ -115,56 +124,27 @@ class SmallModel:
         of_sorts = [formula for sort in self._sorts.elements for formula in self._bound_sort(sort)]
         of_state = self._bound_values(shown)
         if not self._check(True):
-            return False
+            return None
         # For integers nothing is asserted, so the model stays valid.
         of_keys = self._bound_values(map(fo.SymbolicInt, self._keys))
         for preferences in (of_constants, of_sorts, of_state, of_keys):
             self._prefer(preferences)
-        return True
+        return SmallModel(self._model, self._signature, self._sorts, self._keys)
 
-    def decode(self, value: fo.Value) -> Value:
-        """Return a value, which may be of the post-state.  Requires: `solve` has succeeded."""
-        match value:
-            case fo.SymbolicBool(formula):
-                return self._is_true(formula)
-            case fo.SymbolicInt(number):
-                return self.integer(number)
-            case fo.SortElement(term):
-                sort = str(term.sort())
-                is_equal = [self._is_true(term == other) for other in self._sorts.elements[sort]]
-                # Take the first match: constants beyond the sort's size repeat earlier ones.
-                index = is_equal.index(True)
-                return Atom(sort, f"{sort}{index + 1}", index)
-            case fo.EnumMember(type_name, name, index):  # Strings are encoded as an enum too.
-                return name if type_name == STR.name else Atom(type_name, name, index)
-            case fo.Struct(name, names, parts):
-                return Record(name, names, tuple(map(self.decode, parts)))
-            case fo.GuardedUnion(options):
-                chosen = (option for guard, option in options if self._is_true(guard))
-                return self.decode(next(chosen, fo.NONE_VALUE))
-            case fo.SetPredicate(type_, contains):
-                return frozenset(map(self.decode, self._members(type_, contains)))
-            case fo.MapFunction(type_, has_key, value_at):
-                keys = self._members(type_, has_key)
-                kind: Any = BagValue if isinstance(value, fo.SymbolicBag) else MapValue
-                return kind((self.decode(key), self.decode(value_at(key))) for key in keys)
-            case fo.NoneValue():
-                return None
-            case fo.Stream():
-                items = fo.as_list(value)
-                indexes = range(self.integer(items.length))
-                return tuple(self.decode(items.item_at(index)) for index in indexes)
-
-    def _bound_sort(self, sort: str) -> Iterator[Formula]:
-        """Assert that a prefix of its constants enumerates a sort, and yield preferences."""
+    def _bound_sort(self, sort: str) -> list[Formula]:
+        """Assert that a prefix of its constants enumerates a sort, and return preferences."""
+        preferences: list[Formula] = []
         elements, size = self._sorts.elements[sort], sort_size_constant(sort)
         # `_assert` would expand away the quantifier that limits the sort.  The order makes `Node1`
         # the least element.  For a symmetric sort, nothing else mentions that relation.
         self._solver.add(*self._sorts.axioms(sort, self._signature.order_relation(sort)))
         # An element that the spec names should have the same position as in the declared model.
         for index, named in self._signature.named_elements.get(sort, {}).items():
-            yield index < len(elements) and z3.And(size > index, named == elements[index])
-        yield from (size <= limit for limit in range(1, len(elements)))
+            preferences.append(
+                index < len(elements) and z3.And(size > index, named == elements[index])
+            )
+        preferences += (size <= limit for limit in range(1, len(elements)))
+        return preferences
 
     def _bound_values(self, values: Iterable[fo.Value]) -> list[Formula]:
         """Assert that the values are finite, and return preferences, the strongest first."""
@@ -172,35 +152,39 @@ class SmallModel:
         preferences.sort(key=attrgetter("priority"))
         return [self._sorts.expand(preference.formula) for preference in preferences]
 
-    def _bound_value(self, value: fo.Value) -> Iterator[_Preference]:
-        """Assert that a value is finite, and yield the preferences for it and for its parts."""
+    def _bound_value(self, value: fo.Value) -> list[_Preference]:
+        """Assert that a value is finite, and return the preferences for it and for its parts."""
+        preferences: list[_Preference] = []
         parts: Iterable[fo.Value] = ()
         match value:
             case fo.SymbolicBool(formula):
-                yield _Preference(_Priority.PLAIN_SCALAR, smt.neg(formula))
+                preferences.append(_Preference(_Priority.PLAIN_SCALAR, smt.neg(formula)))
             case fo.SymbolicInt(number):
-                yield _Preference(_Priority.NOT_NEGATIVE, number >= 0)
+                preferences.append(_Preference(_Priority.NOT_NEGATIVE, number >= 0))
                 for limit in _MAGNITUDES:
                     is_small = smt.conj(number >= -limit, number <= limit)
-                    yield _Preference(_Priority.PLAIN_SCALAR, is_small)
+                    preferences.append(_Preference(_Priority.PLAIN_SCALAR, is_small))
             case fo.Struct():
                 parts = value.parts
             case fo.GuardedUnion(options):
                 for guard, option in options:
                     if option == fo.NONE_VALUE:
-                        yield _Preference(_Priority.FEW_MEMBERS, guard)
+                        preferences.append(_Preference(_Priority.FEW_MEMBERS, guard))
                 for guard, _ in options[:1]:
-                    yield _Preference(_Priority.PLAIN_SCALAR, guard)
+                    preferences.append(_Preference(_Priority.PLAIN_SCALAR, guard))
                 parts = (option for _, option in options)
             case fo.SymbolicList(length=length):
                 self._assert(length <= _MAX_LENGTH)
-                for limit in reversed(range(_MAX_LENGTH)):
-                    yield _Preference(_Priority.FEW_MEMBERS, length <= limit)
+                preferences += (
+                    _Preference(_Priority.FEW_MEMBERS, length <= limit)
+                    for limit in reversed(range(_MAX_LENGTH))
+                )
                 parts = map(value.item_at, range(_MAX_LENGTH))
             case fo.SetPredicate(type_, contains) | fo.MapFunction(type_, contains):
-                keys = [*self._bound_keys(type_, contains)]
-                for key in keys:
-                    yield _Preference(_Priority.FEW_MEMBERS, smt.neg(contains(key)))
+                keys = self._bound_keys(type_, contains)
+                preferences += (
+                    _Preference(_Priority.FEW_MEMBERS, smt.neg(contains(key))) for key in keys
+                )
                 if isinstance(value, fo.MapFunction):
                     parts = map(value.value_at, keys)
                 # A bag's total is a symbol of its own, which could disagree with the counts shown.
@@ -209,7 +193,8 @@ class SmallModel:
             case _:
                 pass
         for part in parts:
-            yield from self._bound_value(part)
+            preferences += self._bound_value(part)
+        return preferences
 
     def _distinct_counts(self, bag: fo.SymbolicBag, keys: Sequence[fo.Value]) -> Iterator[Term]:
         """Yield the count of each key, or 0 for a repeat: a sort's constants may be equal."""
@@ -217,8 +202,9 @@ class SmallModel:
             is_repeated = smt.disj_all(self._signature.equal(key, other) for other in keys[:at])
             yield fo.ite_number(is_repeated, 0, bag.count(key))
 
-    def _bound_keys(self, type_: Type, contains: ValuePredicate) -> Iterator[fo.Value]:
-        """Assert that a collection's integers are among `_keys`, and yield its possible members."""
+    def _bound_keys(self, type_: Type, contains: ValuePredicate) -> list[fo.Value]:
+        """Assert that a collection's integers are among `_keys`; return its possible members."""
+        members: list[fo.Value] = []
         for family in self._signature.all_values(type_):
             is_member = contains(family.value)
             # A dict that has every key of its type cannot be made to have fewer.
@@ -227,45 +213,9 @@ class SmallModel:
                 for number in filter(z3.is_int, family.bound):
                     is_key = smt.disj_all(number == key for key in self._keys)
                     self._assert(forall(family.bound, is_member, is_key))
-            for instance in self._sorts.instances(family.bound, self._keys):
-                yield fo.substitute(family.value, instance)
-
-    def _members(self, type_: Type, contains: ValuePredicate) -> Iterator[fo.Value]:
-        """Yield the members of a collection in the model, possibly with repetitions."""
-        # A family is one shape of value, such as a class of message, with variables for its parts.
-        for family in self._signature.all_values(type_):
-            is_member = self._sorts.expand(smt.conj(family.guard, contains(family.value)))
-            for instance in self._sorts.instances(family.bound, self._integers_near(is_member)):
-                if z3.is_true(self._evaluate_expanded(instance(is_member))):
-                    yield fo.substitute(family.value, instance)
-
-    def _integers_near(self, formula: Term) -> list[Term]:
-        """Return the integers that a step may have put into a set with this membership formula.
-
-        This is a heuristic: the values of the keys and of the formula's terms, and their neighbours
-        for a step such as `{n + 1 for n in x}`.
-        """
-        terms = (*self._keys, *filter(z3.is_int, smt.distinct_subterms(formula)))
-        values = (self._model.eval(term, model_completion=True) for term in terms)
-        known = {value.as_long() for value in values if z3.is_int_value(value)}
-        return [*map(z3.IntVal, sorted({n + offset for n in known for offset in (-1, 0, 1)}))]
-
-    def _evaluate(self, term: Term) -> Term:
-        return self._evaluate_expanded(self._sorts.expand(term))
-
-    def _evaluate_expanded(self, term: Term) -> Term:
-        value = self._model.eval(term, model_completion=True)
-        if not z3.is_const(value):  # z3 does not evaluate quantifiers
-            expanded = self._sorts.expand(value, self._integers_near(value))
-            value = self._model.eval(expanded, model_completion=True)
-        return value
-
-    def _is_true(self, formula: Formula) -> bool:
-        return z3.is_true(self._evaluate(formula))
-
-    def integer(self, number: fo.Number) -> int:
-        """Return the value of an integer.  Requires: `solve` has succeeded."""
-        return number if isinstance(number, int) else self._evaluate(number).as_long()
+            instances = self._sorts.instances(family.bound, self._keys)
+            members += (fo.substitute(family.value, instance) for instance in instances)
+        return members
 
     def _assert(self, formula: Formula) -> None:
         self._solver.add(self._sorts.expand(formula))
@@ -299,3 +249,82 @@ class SmallModel:
     def _total_effort(self) -> int:
         """Return z3's count of resource units, which includes all solvers of the context."""
         return int(getattr(self._solver.statistics(), "rlimit_count", 0))
+
+
+@frozen(eq=False)
+class SmallModel:
+    """A finite z3 `model`, with the `sorts` and `keys` over which its collections range."""
+
+    model: Term
+    signature: Signature
+    sorts: BoundedSorts
+    keys: Sequence[Term]
+
+    def decode(self, value: fo.Value) -> Value:
+        """Return a value, which may be of the post-state."""
+        match value:
+            case fo.SymbolicBool(formula):
+                return self._is_true(formula)
+            case fo.SymbolicInt(number):
+                return self.integer(number)
+            case fo.SortElement(term):
+                sort = str(term.sort())
+                is_equal = [self._is_true(term == other) for other in self.sorts.elements[sort]]
+                # Take the first match: constants beyond the sort's size repeat earlier ones.
+                index = is_equal.index(True)
+                return Atom(sort, f"{sort}{index + 1}", index)
+            case fo.EnumMember(type_name, name, index):  # Strings are encoded as an enum too.
+                return name if type_name == STR.name else Atom(type_name, name, index)
+            case fo.Struct(name, names, parts):
+                return Record(name, names, tuple(map(self.decode, parts)))
+            case fo.GuardedUnion(options):
+                chosen = (option for guard, option in options if self._is_true(guard))
+                return self.decode(next(chosen, fo.NONE_VALUE))
+            case fo.SetPredicate(type_, contains):
+                return frozenset(map(self.decode, self._members(type_, contains)))
+            case fo.MapFunction(type_, has_key, value_at):
+                keys = self._members(type_, has_key)
+                kind: Any = BagValue if isinstance(value, fo.SymbolicBag) else MapValue
+                return kind((self.decode(key), self.decode(value_at(key))) for key in keys)
+            case fo.NoneValue():
+                return None
+            case fo.Stream():
+                items = fo.as_list(value)
+                indexes = range(self.integer(items.length))
+                return tuple(self.decode(items.item_at(index)) for index in indexes)
+
+    def integer(self, number: fo.Number) -> int:
+        """Return the value of an integer."""
+        return number if isinstance(number, int) else self._evaluate(number).as_long()
+
+    def _members(self, type_: Type, contains: ValuePredicate) -> Iterator[fo.Value]:
+        """Yield the members of a collection in the model, possibly with repetitions."""
+        for family in self.signature.all_values(type_):
+            is_member = self.sorts.expand(smt.conj(family.guard, contains(family.value)))
+            for instance in self.sorts.instances(family.bound, self._integers_near(is_member)):
+                if z3.is_true(self._evaluate_expanded(instance(is_member))):
+                    yield fo.substitute(family.value, instance)
+
+    def _integers_near(self, formula: Term) -> list[Term]:
+        """Return the integers that a step may have put into a set with this membership formula.
+
+        This is a heuristic: the values of the keys and of the formula's terms, and their neighbours
+        for a step such as `{n + 1 for n in x}`.
+        """
+        terms = (*self.keys, *filter(z3.is_int, smt.distinct_subterms(formula)))
+        values = (self.model.eval(term, model_completion=True) for term in terms)
+        known = {value.as_long() for value in values if z3.is_int_value(value)}
+        return [*map(z3.IntVal, sorted({n + offset for n in known for offset in (-1, 0, 1)}))]
+
+    def _evaluate(self, term: Term) -> Term:
+        return self._evaluate_expanded(self.sorts.expand(term))
+
+    def _evaluate_expanded(self, term: Term) -> Term:
+        value = self.model.eval(term, model_completion=True)
+        if not z3.is_const(value):  # z3 does not evaluate quantifiers
+            expanded = self.sorts.expand(value, self._integers_near(value))
+            value = self.model.eval(expanded, model_completion=True)
+        return value
+
+    def _is_true(self, formula: Formula) -> bool:
+        return z3.is_true(self._evaluate(formula))

@@ -1,14 +1,8 @@
-"""Run the spec to find invariants that have no proof for every size, before z3 tries for long.
+"""Find by random walks the invariants that are false between two iterations of a loop.
 
-A proof for every size is about an abstraction of the spec, in which an invariant that `mc check`
-accepts may be false.  `SafetyEncoding` calls one function here for each of two causes.
-
-`refuted_by_larger_quotas`.  A *quota* is a parameter with an integer for each element of a sort, as
-in `K = each(Node, (1, 1))`, and a proof covers any such integers.  "A node sends at most once" may
-hold only because `K` is 1.  A search of one node with a quota of 2 refutes it, so it is not tried.
-
-`false_between_iterations`.  A proof may split a loop into one step for each iteration, and must
-then show the invariants between the iterations too.  Take this invariant:
+A proof for every size may split a loop into one step for each iteration, and must then show the
+invariants between the iterations too.  One that `mc check` accepts may be false there, so
+`SafetyEncoding` calls `false_between_iterations` before z3 tries for long.  Take this invariant:
 
     nothing_waits(q):  no deliverable message is in the buffer of q
 
@@ -22,7 +16,7 @@ exemption is sound.  But a missing or overly wide exemption can make a proof fai
 A split loop is a `Cut`, and a *fragment* is the code from the start of an action or the head of
 such a loop to the next head or the end.  See `proof_form/loop_splitting.py`.
 
-Tests: `test_running_loops.py`, and `test_proof_form.py` for quotas, in `tests/unit/proofs`.
+Tests: `tests/unit/proofs/test_running_loops.py`.
 """
 
 from __future__ import annotations
@@ -43,8 +37,6 @@ from modelcheck.ir.values import Value
 from modelcheck.limits import Deadline
 from modelcheck.passes.effects import block_effects
 from modelcheck.passes.normal_form import normalise
-from modelcheck.proofs.induction.k_induction import Refuted
-from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts
 from modelcheck.proofs.proof_form import running_loops
 from modelcheck.proofs.proof_form.loop_splitting import Cut
 from modelcheck.proofs.proof_form.pipeline import ProofForm, proof_form
@@ -55,11 +47,8 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Env, Misspeculation
 from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.results.proof import LoopExemption
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import State, Step
 
-LARGER_QUOTA: Final = 2
-"""The least quota with which an element can act twice."""
 _WALKS: Final = 4
 _WALK_LENGTH: Final = 40
 _MAX_OPTIONS: Final = 200
@@ -85,26 +74,6 @@ class _InnerState(NamedTuple):
     cut: Cut
     action_cuts: Sequence[Cut]
     """All the split loops of the step's action."""
-
-
-def refuted_by_larger_quotas(
-    spec: PreparedSpec, unbounded: UnboundedSorts, names: Collection[str], deadline: Deadline
-) -> Mapping[str, Refuted]:
-    """Return the claims among `names` that a brief search refutes with one element in each sort."""
-    if not (quotas := unbounded.arbitrary.quotas):
-        return {}
-    # A sort in `unbounded.sizes` has a size that is computed from other parameters.
-    sizes = {name: 1 for name in unbounded.sorts if name not in unbounded.sizes}
-    sizes |= dict.fromkeys(quotas, LARGER_QUOTA)
-    if not names or (small := counterexamples.try_instantiate_spec(spec, sizes)) is None:
-        return {}
-    max_states = counterexamples.PYTHON_SEARCH_STATES
-    search = counterexamples.find_counterexamples(small, names, deadline, max_states)
-    return {
-        name: Refuted(result.verdict.trace, sizes)
-        for name, result in search.violations.items()
-        if isinstance(result.verdict, Violated)
-    }
 
 
 def false_between_iterations(

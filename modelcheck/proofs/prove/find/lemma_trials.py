@@ -1,7 +1,7 @@
 """Try candidate lemmas for sorts of every size, and remember the best set.
 
 A trial only guides the search.  The verdict comes from an ordinary proof of the spec with the
-chosen lemmas pasted in, unless a limit prevents that: see `all_sizes`.
+chosen lemmas pasted in, unless a limit prevents that: see `methods/trial_proofs.py`.
 
 Each search for every size submits candidates to `LemmaTrials.try_lemmas`.  That pastes them into
 the spec, and runs Houdini: assume all, drop one that is not preserved, and repeat.  False

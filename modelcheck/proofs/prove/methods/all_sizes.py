@@ -7,26 +7,23 @@ there are three stages:
 1. Try the spec's own lemmas, and search the declared size for violations of the open claims.
 2. Let `find/all_sizes_search.py` submit candidates, for safety before any temporal claim is tried.
    A `Trial` is one run of the induction with some candidates.  The best one is the result.
-3. Paste the lemmas that the trial needed into the spec, and prove that spec with a new prover.
+3. Let `TrialProof` paste the lemmas that the trial needed into the spec, and prove that spec.  If
+   the trial has proved a claim from 3 of its 40 candidates, the user sees those 3.
 
-If a trial proves a claim from 3 of its 40 candidates, the final proof has those 3, and they are
-what the user sees and the certificate carries.  If the solver fails with only those, or claims stay
-open, all inductive candidates are used and reported.  Any stage may refute a claim.
+Each stage extends an `Attempt`, an immutable record of findings that `verdicts` makes a result of:
 
-A trial solves the same queries as a proof, but does not check that the spec with its lemmas is the
-same at every size, or that its axioms are consistent.  So a trial alone proves nothing.  If a limit
-or Ctrl-C prevents stage 3, `_confirm_trial` makes up for these checks, and the trial's proofs stay.
+    stage   adds                                              must end by
+    1       `violations` at the declared size                 `task.proof_deadline`
+    2       `proofs` that refute at other sizes, a `note`     three quarters of the time until then
+    3       the final `lemmas`, and their side conditions     `task.proof_deadline`
+    end     the other `proofs`, and the `certificate`         `task.deadline`, a few seconds later
 
-A limit can end any stage by an exception.  So each stage appends what it has decided to
-`task.recorded` before the next starts, and `verdicts.restore_verdicts` falls back on those entries.
-An attempt with proofs must carry the formulas and the `limits` of the very run that made them,
-since the cross-check and the side conditions examine those: see `_with_evidence`, `_with_lemmas`.
+A limit can end any stage by an exception.  So each stage *records* in the task what it has decided
+before the next starts, and an open claim gets the latest recorded verdict.  `record_proofs` records
+a copy, so the attempt that the stages pass on has no proved claim until the end.
 
-Throughout, `plain` is the prover of the spec as the user wrote it, without inferred lemmas.  An
-`Attempt` is an immutable record of findings, which `verdicts` turns into a result.  Its `limits`
-are not about time or memory: they are the *side conditions*, which withdraw a proof if the encoding
-may lack a step.  `evaluation` is the built-in claim that nothing raises or exceeds a bound.  A
-*ranking* is the argument for progress on which the proofs of temporal claims rest.
+Throughout, `plain` is the prover of the spec as the user wrote it, without inferred lemmas.  A
+prover keeps the runs of `prove_safety` and `prove`, so a second call of either costs nothing.
 
 Tests: test_unbounded_proofs.py, test_inferred_lemmas.py and test_settled_verdicts.py, all in
 tests/unit/proofs.
@@ -39,29 +36,28 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
-from modelcheck.limits import OVERTIME_S, stop_reason
+from modelcheck.limits import stop_reason
 from modelcheck.proofs import budgets
 from modelcheck.proofs.first_order.certificate_obligations import proof_outline
-from modelcheck.proofs.first_order.induction import ProvedForAllSizes
 from modelcheck.proofs.induction.k_induction import (
-    EVALUATION,
     Goal,
     ProofResult,
-    Proved,
     Refuted,
     is_decided,
 )
-from modelcheck.proofs.liveness.diagnosis import describe_argument
-from modelcheck.proofs.prove.assumptions.assumption_analysis import assumption_source
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
 from modelcheck.proofs.prove.explicit.counterexamples import (
     assumptions_hold,
 )
 from modelcheck.proofs.prove.find.all_sizes_search import search_lemmas, search_with_liveness
 from modelcheck.proofs.prove.find.lemma_trials import LemmaTrials, Trial
-from modelcheck.proofs.prove.parameterized_proofs import InductionRun, ParameterizedProver
+from modelcheck.proofs.prove.methods.induction_attempts import (
+    record_proofs,
+    with_evidence,
+)
+from modelcheck.proofs.prove.methods.trial_proofs import TrialProof
+from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
-from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.stored.recheck import (
     build_parameterized_certificate,
     with_inferred_lemmas,
@@ -73,11 +69,9 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.semantics.results.proof import (
-    AssumptionNecessity,
     InferredLemma,
 )
 from modelcheck.semantics.results.verdict import Reason
-from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import quote_names
 
 _OUT_OF_TIME_NOTE: Final = "the search for lemmas ran out of time; allow more with `--time`"
@@ -114,27 +108,25 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             task.report("trying the spec's own lemmas" if request.find else "proving the claims")
-            record = partial(_record_proofs, task, attempt=attempt)
+            record = partial(record_proofs, task, attempt=attempt)
             prover = prover.prefer_split_loops(record, seeks_lemmas=request.find)
-            _record_proofs(task, prover.prove_safety(), attempt)
+            record_proofs(task, prover.prove_safety(), attempt)
             if request.find and prover.stopped is not Reason.INTERRUPTED:
                 attempt, trial, untried = _find_best_trial(task, prover, attempt)
                 if attempt.is_abandoned:
                     return attempt
-                attempt, prover = _adopt_lemmas(task, prover, trial, attempt)
+                attempt, prover = TrialProof(task, prover, trial).adopt(attempt)
                 omitted = {*attempt.violations, *(lemma.name for lemma in attempt.lemmas)}
                 omitted |= {goal.name for goal, _ in attempt.proofs}
             else:
-                _record_proofs(task, prover.prove(), attempt)
+                record_proofs(task, prover.prove(), attempt)
             task.report("explaining the results")
             proofs, needs = prover.prove_claims(omitted, task.notes.append)
     except CANCELLATIONS as error:
         return _with_candidates(task, attempt, untried).abandon(stop_reason(error))
-    # `prove_claims` has called `prove`, so from here on that only returns the stored run.
-    attempt = replace(
-        _with_evidence(prover.prove(), attempt), proofs=(*attempt.proofs, *proofs), needs=needs
-    )
-    task.recorded.append(attempt)
+    run = prover.prove()
+    attempt = replace(with_evidence(run, attempt), proofs=(*attempt.proofs, *proofs), needs=needs)
+    task.record(attempt)
     attempt = _with_certificate(task, prover, attempt)
     if attempt.stopped is None:
         attempt = _without_unneeded_lemmas(task, attempt)
@@ -149,73 +141,6 @@ def _with_certificate(task: ProofTask, prover: ParameterizedProver, attempt: Att
         methods = [lemma.method for lemma in attempt.lemmas]
         certificate = with_inferred_lemmas(attempt.certificate, task.spec, methods)
         attempt = replace(attempt, certificate=certificate)
-    return attempt
-
-
-def _with_evidence(run: InductionRun, attempt: Attempt) -> Attempt:
-    """Add what the proofs of `run` rest on, for the cross-check and the report."""
-    return replace(
-        attempt,
-        stopped=run.stopped,
-        formulas=[run.induction.conditions],
-        unchecked_axioms=run.unchecked_axioms,
-        abstractions=run.encoding.abstractions,
-        liveness=describe_argument(run.rule) if run.rule else None,
-    )
-
-
-def _record_proofs(task: ProofTask, run: InductionRun, attempt: Attempt) -> None:
-    """Record what an induction has decided, before anything is explained."""
-    task.recorded.append(_with_proofs(task, run, attempt))
-
-
-def _with_proofs(task: ProofTask, run: InductionRun, attempt: Attempt) -> Attempt:
-    """Add what the induction alone decides.  Which assumptions each proof needs is left open."""
-    decided = {**run.encoding.unprovable} | {
-        name: Proved(k=1, lemmas=tuple(sorted(result.lemmas)))
-        for name, result in run.results.items()
-        if isinstance(result, ProvedForAllSizes)
-    }
-    proofs = task.with_goals(decided)
-    unknown = tuple(
-        AssumptionNecessity(name, assumption_source(task.spec, name), is_needed=None)
-        for name in run.induction.conditions.assumptions
-    )
-    needs = dict.fromkeys(decided, unknown)
-    return replace(_with_evidence(run, attempt), proofs=proofs, needs=needs)
-
-
-def _record_trial(task: ProofTask, plain: ParameterizedProver, trial: Trial) -> None:
-    """Record a trial, as the last resort of `restore_verdicts`: confirming it takes seconds."""
-    proofs = [
-        (goal, Proved(k=1, lemmas=()))
-        for goal in task.placeholder_goals
-        if trial.is_proved(goal.name)
-    ]
-    # The entries are consulted from the last to the first.
-    task.recorded.insert(0, Attempt(proofs, confirm=partial(_confirm_trial, task, plain, trial)))
-
-
-def _confirm_trial(task: ProofTask, plain: ParameterizedProver, trial: Trial) -> Attempt:
-    """Return the proofs of a trial if the checks that it has skipped pass, despite the limits."""
-    deadline = task.deadline.after_limit(OVERTIME_S, OVERTIME_S)
-    attempt = Attempt()  # If a check fails or is cancelled, nothing is proved.
-    with suppress(ConfigError, SpecError, InvalidLemmaError, *CANCELLATIONS), translate_z3_errors():
-        prover = replace(
-            plain,
-            spec=add_inferred_lemmas(plain.spec, trial.inductive),
-            deadline=deadline,
-            for_certificate=False,
-            # Unlike stage 3, this solves no query about a claim, so it must not seek a new ranking.
-            liveness=trial.ranking or plain.liveness_hints,
-        )
-        run = prover.confirm(trial.results)
-        extended = _with_lemmas(task, attempt, run, trial, trial.inductive)
-        # As for any proof that a limit has cut short, the side conditions start no new search.
-        # So they get the original deadline instead of the overtime, and no `search_lemmas`.
-        limits = EncodingLimits(prover.spec, prover.names, task.proof_deadline)
-        attempt = _with_proofs(task, run, replace(extended, limits=limits))
-    task.deadline.allow_overtime()  # for the cross-check
     return attempt
 
 
@@ -268,7 +193,7 @@ def _find_best_trial(
     trial = Trial(claims, lemmas=(), results=plain.prove_safety().results)
     if {*trial.open_claims} <= {*plain.temporal_names}:  # safety is settled
         run = plain.prove()
-        _record_proofs(task, run, attempt)
+        record_proofs(task, run, attempt)
         trial = replace(trial, results=run.results)
     if trial.open_claims and assumptions_hold(task.spec):
         search = task.search(trial.open_claims, task.proof_deadline)
@@ -315,8 +240,8 @@ def _search_for_lemmas(
     finally:
         # The report needs only a goal's name, so the formula is a placeholder.
         proofs = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
-        task.recorded.append(Attempt(proofs))
-        _record_trial(task, plain, trials.best)
+        task.record(Attempt(proofs))
+        TrialProof(task, plain, trials.best).record()
     task.report("checking the final proof")
     attempt = replace(attempt, proofs=proofs, lemmas=trials.best.inductive)
     if not trials.best.open_claims:
@@ -325,61 +250,3 @@ def _search_for_lemmas(
         return _SearchOutcome(replace(attempt, note=trials.note), trials.best)
     note = "; ".join(filter(None, (trials.note, _OUT_OF_TIME_NOTE)))
     return _SearchOutcome(replace(attempt, note=note), trials.best, trials.unfinished)
-
-
-def _adopt_lemmas(
-    task: ProofTask, plain: ParameterizedProver, trial: Trial, attempt: Attempt
-) -> tuple[Attempt, ParameterizedProver]:
-    """Run stage 3: return the attempt with the lemmas of `trial` that it needs, and their prover.
-
-    If claims are open, all inductive lemmas are kept, as a start for the user.
-    Raises: as `ParameterizedProver` does.
-    """
-    proved = {*trial.claims} - {*trial.open_claims}
-    needed = trial.inductive if trial.open_claims else trial.needed_by(*trial.claims)
-    prover = plain
-    # The solver is heuristic, so it may fail without a lemma that its proof did not use.
-    for lemmas in dict.fromkeys((needed, trial.inductive)):
-        spec = add_inferred_lemmas(plain.spec, lemmas)
-        if lemmas or trial.ranking:  # Otherwise `plain` has the results already.
-            prover = replace(plain, spec=spec, liveness=trial.ranking)
-        run = prover.prove()
-        attempt = _with_lemmas(task, attempt, run, trial, lemmas)
-        _record_proofs(task, run, attempt)
-        if proved <= run.proved or run.stopped is not None:
-            break
-    names = prover.proved_names()
-    if attempt.limits and names and EVALUATION not in names:
-        # The verdicts will ask which proofs fall with `evaluation`.  Have the answer cached now,
-        # since the explanations of the open claims may use up the time.
-        attempt.limits.needing_evaluation(names)
-    return attempt, prover
-
-
-def _with_lemmas(
-    task: ProofTask,
-    attempt: Attempt,
-    run: InductionRun,
-    trial: Trial,
-    lemmas: tuple[InferredLemma, ...],
-) -> Attempt:
-    """Add `lemmas`, which claims use them, and the limits of the spec that has them.
-
-    Requires: `run` is on that spec.
-    """
-    source = run.encoding.source
-    final = Trial(trial.claims, lemmas, run.results)
-    invariants: dict[str, tuple[str, ...]] = {}
-    for name in trial.claims:
-        # The final proof of `evaluation` cites every lemma, to show that it does not raise.
-        needed = (trial if name == EVALUATION else final).needed_by(name)
-        invariants[name] = tuple(lemma.condition for lemma in needed)
-    return replace(
-        attempt,
-        lemmas=lemmas,
-        invariants=invariants,
-        limits=EncodingLimits(
-            source.spec, source.names, run.encoding.deadline, task.limits.search_lemmas
-        ),
-        proved_lemmas=[lemma.name for lemma in final.inductive],
-    )

@@ -249,7 +249,7 @@ def _prove_readably(task: ProofTask, budget_s: float) -> Attempt:
         claim_count = min(claim_count, _SHORT_SPACER_CLAIMS)
     deadline = deadline.with_processor_budget(budgets.SHORT_SPACER_PER_CLAIM_S * claim_count)
     first = _prove_with_spacer(task, deadline)
-    task.recorded.append(first)
+    task.record(first)
     decided = {goal.name: (goal, proof) for goal, proof in first.proofs if is_decided(proof)}
     undecided = [name for name in selected if name not in decided]
     # Spacer has used up only its share of the time, but any other limit ends the second try too.
@@ -280,7 +280,7 @@ def _prove_by_strengthening(task: ProofTask, names: Sequence[str], budget_s: flo
             attempt = prove_with_inferred_lemmas(task.spec, names, deadline, task)
     except CancelledError as error:
         return Attempt(violations=violations).abandon(error.reason)
-    task.recorded.append(attempt)
+    task.record(attempt)
     is_finished = are_decided(attempt.proofs)
     notes = () if is_finished else (attempt.note, inference_note(task.spec.loaded.module.fields))
     note = "; ".join(filter(None, notes)) or None

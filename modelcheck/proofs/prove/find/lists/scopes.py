@@ -167,6 +167,8 @@ class Scope:
         if (guards := self._guards.get(term)) is None:
             guards = self.guards(*filter(is_expr, children(term)))
             if isinstance(term, ex.Narrow):
+                # The term reads a union as one class.  `alternatives` pairs the test for each
+                # class, such as `isinstance(x, Ack)`, with the terms that exist if it passes.
                 for test, parts in cl.alternatives(term.operand):
                     if term in walk(*parts) and test not in self.loops:
                         guards += (test,)
@@ -218,15 +220,21 @@ class Scope:
     def _enter(self, variable: ex.Local, items: Expr, *bound: Expr) -> Scope:
         """Return the inside of `for variable in items`, in which the terms `bound` exist too."""
         guards, generator = self.guards(items), loop(variable, items)
-        # The samples give the rows of each member.  Invert that, to the members of each row.
+        members = self._members_by_row(generator, guards)
+        rows = _bind(self.rows, variable.name, members, self.max_rows)
+        loops, bound = (*self.loops, *guards, generator), (*self.bound, variable, *bound)
+        return replace(self, rows=rows, loops=loops, bound=bound, variable=variable)
+
+    def _members_by_row(self, generator: ex.Generator, guards: Sequence[Expr]) -> list[list[Value]]:
+        """Return what a loop ranges over in each row; nothing where a guard is false."""
         members: list[list[Value]] = [[] for _ in self.rows]
+        # Each binding is one iteration in all rows at once.  `slices` maps each value of the
+        # loop's variable to the rows in which it has that value.
         for (target,), _ in self._samples.bindings(generator, self._locals):
             for member, mask in target.slices.items():
                 for at in set_bits(mask & self.where(*guards)):
                     members[at].append(member)
-        rows = _bind(self.rows, variable.name, members, self.max_rows)
-        loops, bound = (*self.loops, *guards, generator), (*self.bound, variable, *bound)
-        return replace(self, rows=rows, loops=loops, bound=bound, variable=variable)
+        return members
 
 
 def parts_of(terms: Iterable[Expr], keys: Sequence[Expr] = ()) -> Iterator[Expr]:

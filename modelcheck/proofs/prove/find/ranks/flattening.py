@@ -13,6 +13,7 @@ For `held: dict[Node, set[Packet]]`, the levels are:
     p0, self.held[p0]                             p0
     x1                  for x1 in self.held[p0]   x1.msg, x1.seq
 
+A table is immutable: `table.given(premise)` returns one with a further loop or test.
 Each level gives a table, even if it has no columns, so callers select the ones that they need.
 
 A key or member becomes parameters of the lemma if it consists of the sorts of processes and
@@ -58,6 +59,14 @@ class _Level(NamedTuple):
     table: Table
     parts: Sequence[Expr]
     key_lemma: Clause | None = None
+
+
+class _Columns(NamedTuple):
+    """A table with the scalars of its level as columns."""
+
+    table: Table
+    cases: list[Expr]
+    """A test for each value of each flag or enum in a row, such as `x1.is_final`."""
 
 
 class _Key(NamedTuple):
@@ -113,9 +122,7 @@ class Flattener:
             leaves += self._leaves(cl.attributes(term))
         return leaves
 
-    def _with_columns(
-        self, table: Table, leaves: Sequence[Expr]
-    ) -> tuple[Table, list[Expr]] | None:
+    def _with_columns(self, table: Table, leaves: Sequence[Expr]) -> _Columns | None:
         """Return the table with the scalars as columns, and the tests of the flags and enums.
 
         Return `None` if a row would have two messages.  `flatten` then skips the inner levels too.
@@ -132,7 +139,7 @@ class Flattener:
                 table = replace(table, numbers=(*table.numbers, leaf))
             else:
                 cases += cl.value_tests(leaf)
-        return table, cases
+        return _Columns(table, cases)
 
     def _levels_in(self, table: Table, term: Expr) -> Iterator[_Level]:
         """Yield the levels directly inside `term`, if it is a union or a container."""
@@ -151,6 +158,7 @@ class Flattener:
                     key = VariableKind.ITEM.variable(_unused_label(table), key_type)
                     yield _Level(table.given(loop(key, term)), [key, *_stored_at(term, key)])
             case _:
+                # A union gives a test for each class, and the terms that exist if it passes.
                 for test, parts in cl.alternatives(term):
                     yield _Level(table.given(test), parts)
 
