@@ -3,12 +3,17 @@
 import json
 from pathlib import Path
 from textwrap import dedent, indent
+from unittest.mock import MagicMock
 
 import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.limits import Deadline
+from modelcheck.proofs.first_order.induction import NotInductive
 from modelcheck.proofs.first_order.verification_conditions import Query
+from modelcheck.proofs.induction.k_induction import Goal, InductionFailure, Refuted
+from modelcheck.proofs.prove.explanation.failures import FailureExplainer, _Waiting
+from modelcheck.proofs.prove.explicit.refutation import Refuter
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.runner.spec_loading import prepare_single_spec
 
@@ -274,3 +279,16 @@ def test_a_lemma_that_is_false_only_for_a_larger_set_is_violated(prove):
     body = SHOP + "@invariant(lemma=True)\ndef few(self, group: frozenset[Node]):\n"
     body += "    return not any(a < b < c for a in group for b in group for c in self.ordered)"
     assert "violated few" in words(prove(body, f"{EVERY_SIZE} --property few"))
+
+
+def test_a_claim_shows_the_failure_of_the_lemma_that_replaces_a_false_one(monkeypatch):
+    diagnoses = {
+        "claim": [_Waiting(("false",)), _Waiting(("weak",))],
+        "false": [Refuted(None, {})],
+        "weak": [InductionFailure(k=1, trace=None, values={})],
+    }
+    monkeypatch.setattr(FailureExplainer, "_diagnose", lambda _, name: diagnoses[name].pop(0))
+    monkeypatch.setattr(Refuter, "refute", lambda *_: None)
+    induction = MagicMock(stopped=None, deadline=Deadline(None))
+    explainer = FailureExplainer(None, (), None, induction, (), print, None)
+    assert explainer.explain(Goal("claim", formula=True), NotInductive({})).violated_lemma == "weak"

@@ -136,7 +136,7 @@ class FailureExplainer:
             if not isinstance(proof, _Waiting):
                 return proof
             awaited = proof.lemmas
-        for lemma in depth_first([name], self._awaited_by):
+        for lemma in depth_first(awaited, self._awaited_by):
             if isinstance(cause := self._diagnose_once(lemma), InductionFailure):
                 return self._blame(name, lemma, cause)
         return Unknown(Reason.UNKNOWN, f"waits for {quote_names(awaited) or 'a lemma'}")
