@@ -8,7 +8,7 @@ A mutant is the spec with one small change, which its claims should notice. The 
    mutant to the parent at once, with `supervisor.keep`.
 
 A mutant may hang or crash its process. Even so, every mutation must get exactly one result, or
-`mutate` would wait for ever. A child works in order, so the number of results that it has sent
+`mutate` would wait forever. A child works in order, so the number of results that it has sent
 identifies the culprit. For example, the child for positions 12 to 23 dies after 3 results. Then
 mutant 15 is recorded as undecided, and 16 to 23 form a batch of the next round. That batch is
 smaller, so the rounds end.

@@ -123,7 +123,7 @@ class Side:
     """One of the two programs, run by CPython.  A state is a tuple of interned value ids.
 
     The spec's code must run within `use_context`, which tells `oneof` and `old` whose step it is.
-    The two sides alternate, so each method enters the context anew.
+    The two sides alternate, so each method enters the context again.
     """
 
     def __init__(self, program: Program, texts: FieldTexts) -> None:

@@ -65,7 +65,7 @@ def _steps(argument: object) -> Iterable[Step]:
 
 
 def record_display(module: Module, steps: Iterable[Step]) -> val.RecordDisplay:
-    """Return the display that follows the module's classes, and tells apart what `steps` have."""
+    """Return the display that follows the module's classes, and keeps unequal records distinct."""
     display = val.RecordDisplay(dict(module.record_styles))
     # Only hidden fields can make records look alike, so most specs need no walk.
     if any(style.hidden for style in display.styles.values()):

@@ -13,7 +13,7 @@ from modelcheck.proofs.first_order.induction import NotInductive
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.induction.k_induction import Goal, InductionFailure, Refuted
 from modelcheck.proofs.prove.explanation.failures import FailureExplainer, _Waiting
-from modelcheck.proofs.prove.explicit.refutation import Refuter
+from modelcheck.proofs.prove.explanation.refutation import Refuter
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.runner.spec_loading import prepare_single_spec
 

@@ -48,8 +48,8 @@ from modelcheck.proofs.liveness import diagnosis
 from modelcheck.proofs.liveness.rule import Rule
 from modelcheck.proofs.prove.assumptions.assumption_analysis import has_limit
 from modelcheck.proofs.prove.explanation.query_traces import SIZE_BOUNDS, QueryTracer
+from modelcheck.proofs.prove.explanation.refutation import Refuter
 from modelcheck.proofs.prove.explicit import counterexamples
-from modelcheck.proofs.prove.explicit.refutation import Refuter
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import LivenessHints

@@ -65,7 +65,7 @@ from modelcheck.proofs.prove.explicit.early_failures import (
     LoopFindings,
     false_between_iterations,
 )
-from modelcheck.proofs.prove.explicit.refutation import refuted_by_larger_quotas
+from modelcheck.proofs.prove.explicit.larger_quotas import refuted_by_larger_quotas
 from modelcheck.proofs.prove.preparation.smt_encoding import (
     distinct_refusals,
     encoding_errors,

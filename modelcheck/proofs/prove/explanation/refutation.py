@@ -4,14 +4,12 @@ A proof for every size may fail because the claim is false with three nodes, tho
 declared.  The solver's model is no trace of the class, but it suggests those parameters.  So
 `Refuter` loads the spec with three nodes and searches it.
 
-A *quota* is a parameter with an integer for each element of a sort, as in `K = each(Node, (1, 1))`,
-and a proof covers any such integers.  "A node sends at most once" may hold only because `K` is 1.
-`refuted_by_larger_quotas` finds that out before the proof, with one node and a quota of 2.
+A *quota* is a parameter with an integer for each element of a sort, such as how often it may send.
 
 Every `Refuted` has a trace from an initial state, and the parameters with which to replay it.  The
 searches have small budgets, so finding nothing proves nothing.
 
-Tests: `test_failure_explanations.py`, and `test_proof_form.py` for quotas, in `tests/unit/proofs`.
+Tests: `tests/unit/proofs/test_failure_explanations.py`.
 """
 
 from __future__ import annotations
@@ -20,7 +18,6 @@ from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Final
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs import budgets
@@ -28,36 +25,13 @@ from modelcheck.proofs.induction.k_induction import (
     InductionFailure,
     Refuted,
 )
-from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts
 from modelcheck.proofs.prove.assumptions.assumption_witnesses import SMALL_SIZE
 from modelcheck.proofs.prove.explicit import counterexamples
+from modelcheck.proofs.prove.explicit.larger_quotas import LARGER_QUOTA
 from modelcheck.proofs.prove.induction import InductionProver
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
-
-_LARGER_QUOTA: Final = 2
-"""The least quota with which an element can act twice."""
-
-
-def refuted_by_larger_quotas(
-    spec: PreparedSpec, unbounded: UnboundedSorts, names: Collection[str], deadline: Deadline
-) -> Mapping[str, Refuted]:
-    """Return the claims among `names` that a brief search refutes with one element in each sort."""
-    if not (quotas := unbounded.arbitrary.quotas):
-        return {}
-    # A sort in `unbounded.sizes` has a size that is computed from other parameters.
-    sizes = {name: 1 for name in unbounded.sorts if name not in unbounded.sizes}
-    sizes |= dict.fromkeys(quotas, _LARGER_QUOTA)
-    if not names or (small := counterexamples.try_instantiate_spec(spec, sizes)) is None:
-        return {}
-    max_states = counterexamples.PYTHON_SEARCH_STATES
-    search = counterexamples.find_counterexamples(small, names, deadline, max_states)
-    return {
-        name: Refuted(result.verdict.trace, sizes)
-        for name, result in search.violations.items()
-        if isinstance(result.verdict, Violated)
-    }
 
 
 @dataclass(eq=False)
@@ -77,7 +51,7 @@ class Refuter:
 
     def refute_at_sizes(self, name: str, sizes: Mapping[str, int]) -> Refuted | None:
         """Search sorts of these sizes with the declared constants, and then with larger quotas."""
-        larger = {**sizes, **dict.fromkeys(self.quotas, _LARGER_QUOTA)}
+        larger = {**sizes, **dict.fromkeys(self.quotas, LARGER_QUOTA)}
         return self.refute(name, sizes) or self.refute(name, larger)
 
     def refute(self, name: str, values: Mapping[str, int]) -> Refuted | None:
