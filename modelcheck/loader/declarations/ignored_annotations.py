@@ -75,8 +75,9 @@ def _bounded_namesakes(file: LoadedFile, keys: frozenset[_AnnotationKey]) -> Ite
     for module in file.local_modules():
         for annotation, _ in _annotation_uses(module):
             text = ast.unparse(annotation)
-            if text in keys and restricts_values(evaluate_annotation(text, module.namespace)):
-                yield text
+            matches = {text, text.strip("'")} & keys  # A frame takes `'Count'` for `Count`.
+            if matches and restricts_values(evaluate_annotation(text, module.namespace)):
+                yield from matches
 
 
 def _may_follow_from_annotation(error: Diagnostic) -> bool:

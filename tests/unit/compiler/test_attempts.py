@@ -291,8 +291,9 @@ class S(Base):
 """
 
 
-def test_an_ignored_annotation_leaves_the_bound_of_its_namesake(tmp_path: Path, capsys) -> None:
-    (tmp_path / "base.py").write_text(BOUNDED_ALIAS, "utf-8")
+@pytest.mark.parametrize("local", ["k: T", "k: 'T'"])
+def test_an_ignored_annotation_leaves_the_bound_of_its_namesake(tmp_path, capsys, local) -> None:
+    (tmp_path / "base.py").write_text(BOUNDED_ALIAS.replace("k: T", local), "utf-8")
     (tmp_path / "s.py").write_text(UNBOUNDED_ALIAS, "utf-8")
     run(["check", str(tmp_path / "s.py"), "--cross-check", "off"])
     assert "violated: evaluation" in capsys.readouterr().out
