@@ -281,11 +281,14 @@ def test_a_lemma_that_is_false_only_for_a_larger_set_is_violated(prove):
     assert "violated few" in words(prove(body, f"{EVERY_SIZE} --property few"))
 
 
-def test_a_claim_shows_the_failure_of_the_lemma_that_replaces_a_false_one(monkeypatch):
+@pytest.mark.parametrize("second", ["weak", "mutual"])
+def test_a_claim_shows_the_failure_of_the_lemma_that_replaces_a_false_one(monkeypatch, second):
     diagnoses = {
-        "claim": [_Waiting(("false",)), _Waiting(("weak",))],
+        "claim": [_Waiting(("false", "unneeded")), _Waiting((second,))],
         "false": [Refuted(None, {})],
+        "mutual": [_Waiting(("weak", "claim"))],
         "weak": [InductionFailure(k=1, trace=None, values={})],
+        "unneeded": [InductionFailure(k=1, trace=None, values={})],
     }
     monkeypatch.setattr(FailureExplainer, "_diagnose", lambda _, name: diagnoses[name].pop(0))
     monkeypatch.setattr(Refuter, "refute", lambda *_: None)

@@ -30,7 +30,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from itertools import takewhile
 from typing import TypeAlias
 
@@ -101,7 +101,7 @@ class FailureExplainer:
         """The lemmas that an explanation does not assume.  This only grows."""
         self._diagnose_once = cache(self._diagnose)
         """Several claims may wait for one lemma, and a diagnosis takes seconds.  If a lemma turns
-        out false, only a `_Waiting` for it is outdated, and `_explain_waiting` repeats that."""
+        out false, only a `_Waiting` for it is outdated, so `_explain_waiting` tries again."""
 
     def explain(self, goal: Goal, result: NotInductive | Unknown) -> _Explanation:
         """Return a counterexample, a counterexample to induction, or why there is neither."""
@@ -136,14 +136,15 @@ class FailureExplainer:
             if not isinstance(proof, _Waiting):
                 return proof
             awaited = proof.lemmas
-        for lemma in depth_first(awaited, self._awaited_by):
+        for lemma in depth_first(awaited, partial(self._awaited_by, excluded=name)):
             if isinstance(cause := self._diagnose_once(lemma), InductionFailure):
                 return self._blame(name, lemma, cause)
         return Unknown(Reason.UNKNOWN, f"waits for {quote_names(awaited) or 'a lemma'}")
 
-    def _awaited_by(self, name: str) -> tuple[str, ...]:
+    def _awaited_by(self, name: str, *, excluded: str) -> tuple[str, ...]:
+        """Return the lemmas that `name` waits for.  A cycle back to the claim `excluded` ends."""
         result = self._diagnose_once(name)
-        return result.lemmas if isinstance(result, _Waiting) else ()
+        return result.lemmas if name != excluded and isinstance(result, _Waiting) else ()
 
     def _blame(self, name: str, lemma: str, cause: InductionFailure) -> _Explanation:
         """Return the lemma's failure, unless the claim `name` is itself false at those sizes."""
