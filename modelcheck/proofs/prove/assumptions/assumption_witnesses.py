@@ -48,7 +48,7 @@ _Sizes: TypeAlias = Mapping[str, int]
 SMALL_SIZE: Final = 4
 """The largest size of a sort that is searched here; integers stay below it.
 
-`explanation.failures` also uses it, as the largest magnitude of a constant that it tries.
+`explanation.refutation` also uses it, as the largest magnitude of a constant that it tries.
 """
 _MAX_CANDIDATES: Final = 512
 """The number of small sizes is exponential in that of the parameters."""

@@ -37,9 +37,7 @@ from modelcheck.proofs.first_order.verification_conditions import (
     Query,
     VerificationConditions,
 )
-from modelcheck.proofs.induction.k_induction import (
-    InductionFailure,
-)
+from modelcheck.proofs.induction.k_induction import InductionFailure
 from modelcheck.proofs.liveness import diagnosis
 from modelcheck.proofs.liveness.rule import Rule
 from modelcheck.proofs.proof_form.pipeline import ProofForm

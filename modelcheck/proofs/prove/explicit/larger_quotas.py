@@ -15,9 +15,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from modelcheck.limits import Deadline
-from modelcheck.proofs.induction.k_induction import (
-    Refuted,
-)
+from modelcheck.proofs.induction.k_induction import Refuted
 from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.runner.spec_loading import PreparedSpec

@@ -15,16 +15,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from modelcheck.proofs.first_order.induction import ProvedForAllSizes
-from modelcheck.proofs.induction.k_induction import (
-    Proved,
-)
+from modelcheck.proofs.induction.k_induction import Proved
 from modelcheck.proofs.liveness.diagnosis import describe_argument
 from modelcheck.proofs.prove.assumptions.assumption_analysis import assumption_source
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.parameterized_proofs import InductionRun
-from modelcheck.semantics.results.proof import (
-    AssumptionNecessity,
-)
+from modelcheck.semantics.results.proof import AssumptionNecessity
 
 
 def with_evidence(run: InductionRun, attempt: Attempt) -> Attempt:

@@ -6,7 +6,7 @@ axioms are consistent.  So a trial alone proves nothing.  There are two ways to 
 
 - `adopt` pastes lemmas into the spec, and proves that spec from scratch.  If the trial has proved a
   claim from 3 of its 40 candidates, the user sees those 3, and the certificate carries them.
-- `record` provides for a limit or Ctrl-C that prevents this.  If claims are left open,
+- `record` keeps the trial in case a limit or Ctrl-C prevents this.  If claims are left open,
   `verdicts.restore_verdicts` calls `_confirm`, which makes only the skipped checks.
 
 Either gives an `Attempt`, an immutable record of findings.  Its `limits` are not about time: they
@@ -25,26 +25,15 @@ from contextlib import suppress
 from dataclasses import replace
 
 from modelcheck.limits import OVERTIME_S
-from modelcheck.proofs.induction.k_induction import (
-    EVALUATION,
-    Proved,
-)
+from modelcheck.proofs.induction.k_induction import EVALUATION, Proved
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.find.lemma_trials import Trial
-from modelcheck.proofs.prove.methods.induction_attempts import (
-    record_proofs,
-    with_proofs,
-)
+from modelcheck.proofs.prove.methods.induction_attempts import record_proofs, with_proofs
 from modelcheck.proofs.prove.parameterized_proofs import InductionRun, ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
-from modelcheck.proofs.smt.cancellation import (
-    CANCELLATIONS,
-    translate_z3_errors,
-)
-from modelcheck.semantics.results.proof import (
-    InferredLemma,
-)
+from modelcheck.proofs.smt.cancellation import CANCELLATIONS, translate_z3_errors
+from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 

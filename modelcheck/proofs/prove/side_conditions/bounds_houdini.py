@@ -84,7 +84,11 @@ class Blame:
         culprits: AbstractSet[Bound],
         deadline: Deadline,
     ) -> None:
-        """Record a failed round that drops `culprits`.  Raises: as `deadline.check_cancelled`."""
+        """Record a round that lacked the bounds `dropped`, and failed to prove `open_bounds`.
+
+        `culprits` are those of the latter that the next round can drop.
+        Raises: as `deadline.check_cancelled`, which ends the rounds after a limit.
+        """
         # Even a round that is cut short may have proved a bound that was blamed earlier.
         self.bounds = self.bounds & (dropped | open_bounds)
         deadline.check_cancelled()  # A bound that was never tried is not to blame.
