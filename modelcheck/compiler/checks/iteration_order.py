@@ -36,6 +36,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, CallStmt, For, Function, KeyPlace, LocalPlace, Return
 from modelcheck.ir.traversal import (
     Node,
+    callees_in,
     children,
     find_nodes,
     generator_targets,
@@ -444,15 +445,16 @@ def _check_choices_in_unordered(
     A choice is a `oneof`.  A whole sort (a `Domain`) is exempt, since every engine goes through it
     in the order of its elements, and all combinations of choices are explored.
     """
-    first = generators[0].iterable  # It is evaluated once, so it may contain a choice.
-    outside = {id(node) for node in walk(first)}
+    # The first iterable is evaluated once, so it may contain a choice.
+    evaluated_once = {id(node) for node in walk(generators[0].iterable)}
     for generator in generators:
         if has_defined_order(generator.iterable) or isinstance(generator.iterable, ex.Domain):
             continue
         what = _describe_iterable(generator.iterable)
-        chosen = [part for part in find_nodes(ex.OneOf, expr) if id(part) not in outside]
+        repeated = [part for part in walk(expr) if id(part) not in evaluated_once]
+        chosen = [part for part in repeated if isinstance(part, ex.OneOf)]
         if chosen:
             yield checks.ChoiceInUnordered(what, span=chosen[0].span)
-        elif may_choose(expr) and not may_choose(first):  # a helper chooses
+        elif any(may_choose(*helper.body) for helper in callees_in(repeated)):
             yield checks.ChoiceInUnordered(what, span=expr.span)
         return

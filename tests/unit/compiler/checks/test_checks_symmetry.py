@@ -243,6 +243,14 @@ def test_a_search_loop_that_returns_only_a_constant_is_accepted(tmp_path: Path) 
     assert actual == expected
 
 
+@pytest.mark.parametrize("rest", ["}", " if self.pick() == x}  # error: MC191"])
+def test_a_helper_may_choose_for_the_first_iterable_only(rest: str, tmp_path: Path) -> None:
+    step = "self.view[s] = {x for x in self.view[self.pick()]" + rest
+    helper = "\n\n    def pick(self) -> S:\n        return oneof(S)\n"
+    actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + step + helper, tmp_path)
+    assert actual == expected
+
+
 def test_a_comprehension_variable_shadows_the_loop_variable(tmp_path: Path) -> None:
     step = (
         "for x in S:\n            if any(self.is_empty(x) for x in S):\n"
