@@ -72,6 +72,10 @@ class ForwardAnalysis(ABC, Generic[S]):
             exits = self._with_jumps(later.fallthrough, exits, later)
         return exits
 
+    def analyse_branches(self, branch: st.If, state: S) -> tuple[Exits[S], Exits[S]]:
+        """Return the exits of `then` and of `otherwise`, given the state after the test."""
+        return self.analyse_block(branch.then, state), self.analyse_block(branch.otherwise, state)
+
     def analyse_function_body(self, body: tuple[Stmt, ...], state: S) -> S | None:
         """Return the state after a function body, joining returns and fall-through."""
         exits = self.analyse_block(body, state)
@@ -85,9 +89,8 @@ class ForwardAnalysis(ABC, Generic[S]):
                 return Exits()
             case st.Require(test):
                 return Exits(self.visit_expr(test, state))
-            case st.If(test, then, otherwise):
-                state = self.visit_expr(test, state)
-                left, right = self.analyse_block(then, state), self.analyse_block(otherwise, state)
+            case st.If(test):
+                left, right = self.analyse_branches(statement, self.visit_expr(test, state))
                 end = self._join_optional(left.fallthrough, right.fallthrough)
                 return self._with_jumps(end, left, right)
             case st.For():
