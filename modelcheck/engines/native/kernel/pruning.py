@@ -44,7 +44,7 @@ from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, defi
 
 
 class PruningField(IntEnum):
-    """The words of the context of `clear`.  All but `EDGE_COUNT` are the addresses of arrays.
+    """The words of the context of `prune`.  All but `EDGE_COUNT` are the addresses of arrays.
 
     Each candidate has a linked list of the edges into it.  The caller zeroes the arrays, and keeps
     them from one call to the next.
@@ -65,12 +65,12 @@ class PruningField(IntEnum):
     """The worklist of unflagged states.  Each state is pushed at most once."""
 
 
-def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables of `clear`.
+def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables of `prune`.
     words: int, id_format: StateIdFormat, max_successors: int, *, has_canonical: bool
 ) -> LLVMObject:
-    """Return a module with `clear(search, context, final, start, until)`, for a range of state ids.
+    """Return a module with `prune(search, context, final, start, until)`, for a range of state ids.
 
-    `clear` returns the number of steps that it has generated.  `final` masks the bits of the
+    `prune` returns the number of steps that it has generated.  `final` masks the bits of the
     `@final` claims in the result of `judge`.  A packed state has `words` words, and `has_canonical`
     says whether successors must be canonicalised under symmetry before they are looked up.
 
@@ -81,7 +81,7 @@ def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables 
     """
     # `_first_hidden_deadlock_in_python` in the caller applies the same definition to few
     # candidates, so change the two together.
-    module = module_for_spec("settling", has_canonical=has_canonical, has_judge_step=False)
+    module = module_for_spec("pruning", has_canonical=has_canonical, has_judge_step=False)
     hash_table.define_find(module, words, id_format)
 
     def emit_body(
@@ -160,7 +160,7 @@ def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables 
         code.ret(step_count.get())
 
     # The parameters are two arrays of 64-bit words, and three integers.
-    define_function(module, "clear", (64, 64, 0, 0, 0), emit_body, is_public=True)
+    define_function(module, "prune", (64, 64, 0, 0, 0), emit_body, is_public=True)
     return module
 
 

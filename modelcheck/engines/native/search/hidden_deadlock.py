@@ -122,7 +122,7 @@ def _prune_to_fixpoint(
     for name in ("expand", "judge", *(["canonical"] if has_canonical else [])):
         binding.add_symbol(name, kernel.engine.get_function_address(name))
     module = pruning_module(words, kernel.id_format, _MAX_SUCCESSORS, has_canonical=has_canonical)
-    clear = load_function(load_objects([compile_module(str(module), OptLevel.LIGHT)]), "clear", 5)
+    entry = load_function(load_objects([compile_module(str(module), OptLevel.LIGHT)]), "prune", 5)
     edges, id_bytes = result.generated + 1, kernel.id_format.bytes
     regions = {
         PruningField.SUCCESSORS: Region(_MAX_SUCCESSORS * words * WORD_BYTES),
@@ -135,7 +135,7 @@ def _prune_to_fixpoint(
     context = U64Array(len(PruningField))
     for field, region in regions.items():
         context[field] = region.address
-    prune = partial(clear, result.arrays.context_address, context.address, final)
+    prune = partial(entry, result.arrays.context_address, context.address, final)
     steps = 0
     for begin in reversed(range(0, stored, _BATCH_SIZE)):
         budget.count(steps)  # before the next batch, so that a finished pass is never discarded
