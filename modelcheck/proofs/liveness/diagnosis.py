@@ -17,8 +17,6 @@ has forgotten to make `work` fair.
 
 Nothing here can prove or refute a claim: the formulas only select the example that is shown.  A
 failed query may start in an unreachable state, so each message says that something *may* happen.
-`rule.extend` must have run first.  It records what is described here, and the symbols that this
-module declares would otherwise change the names of those in the proof.
 
 Throughout, `hints` are those that `rule.extend` was given, so `claim in hints.claims` tests whether
 a claim is temporal.  If no temporal claim is to be proved, `extend` is never called.
@@ -40,7 +38,7 @@ from modelcheck.proofs.first_order.values import Value
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.liveness.conditions import conditions_of
 from modelcheck.proofs.liveness.measures import Measure, PointwiseMeasure
-from modelcheck.proofs.liveness.rule import LivenessQuery, QueryKind, Rule
+from modelcheck.proofs.liveness.rule import ExtendedConditions, LivenessQuery, QueryKind, Rule
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, disj_all, neg
 from modelcheck.semantics.results.proof import LivenessArgument, LivenessHints
 from modelcheck.source.quoting import quote_names
@@ -71,19 +69,21 @@ class _Stage(NamedTuple):
         return f"{self.measure.description}, which ends {', '.join(self.step_titles)}"
 
 
-def describe_argument(rule: Rule) -> LivenessArgument:
-    """Return the ranking, with the steps that each measure ends, and the fairness."""
-    titles = _step_titles(rule)
+def describe_argument(extended: ExtendedConditions) -> LivenessArgument | None:
+    """Return the ranking and the fairness, or `None` for a proof without temporal claims."""
+    if extended.rule is None:
+        return None
+    titles = _step_titles(extended.rule)
     stages: list[_Stage] = []
-    for _, entry in rule.ranking:
+    for _, entry in extended.ranking:
         if isinstance(entry, Measure):
             stages.append(_Stage(entry, step_titles=[]))
         elif stages:  # A step before the first measure never changes anything.
             stages[-1].step_titles.append(titles[entry.action])
     return LivenessArgument(
         ranking=tuple(stage.describe() for stage in stages),
-        fair=rule.fair_actions,
-        ignored_fairness=tuple(rule.ignored_fairness.items()),
+        fair=extended.fair_actions,
+        ignored_fairness=tuple(extended.ignored_fairness.items()),
     )
 
 
@@ -147,7 +147,7 @@ def forwarding_queries(rule: Rule, query: Query) -> Iterator[Query]:
     # line up.  To take a message violates the rising one, and to add one violates the falling one.
     adds_message: list[Formula] = []
     takes_message: list[Formula] = []
-    for measure in rule.measures().values():
+    for measure in rule.measures.values():
         if isinstance(measure, PointwiseMeasure) and measure.message is not None:
             moves_against = neg(measure.relate(rule.system, query.step).is_monotone)
             if measure.rises:
@@ -161,7 +161,7 @@ def pending_instance(rule: Rule, claim: str, side: SideConditions) -> tuple[dict
     """Return fresh arguments of a temporal claim, and the formula that it is pending for them.
 
     `side.cardinalities` receives the definitions of the sizes of sets in that formula, which the
-    caller must pass on to its search.  Requires: the claim is not in `rule.unsupported`.
+    caller must pass on to its search.  Requires: `rule.extend` has given the claim queries.
     """
     env = FirstOrderEnv(rule.system.signature, rule.system.constants, rule.system.fields, side)
     conjuncts = conditions_of(rule.form.normal, claim, "pending")

@@ -8,6 +8,20 @@ that formula.  If `work(p)` requires `p in ready` and adds `p` to `done`, the fo
 
 With the hint that `work` never stutters, which `rule` proves, the second conjunct is left out.
 
+A choice, as in `done.add(oneof(peers[p]))`, has two encodings.  Usually it is *bound* like a
+parameter, and needs no axiom.  The action is then enabled if some option changes the state:
+
+    exists p, q: q in peers[p] and done | {q} != done
+
+Otherwise it is *arbitrary*: a new function `c` of the variables that are bound around it.  A proof
+must work for every `c`, so in effect every option must change the state.
+
+    axiom      forall p: peers[p] is empty or c(p) in peers[p]
+    formula    (forall p: peers[p] is not empty) and exists p: done | {c(p)} != done
+
+Without its first conjunct, a meaningless `c(p)` could enable the action.  That conjunct asks for
+more than is needed, since it is about all `p` that pass the earlier guards.
+
 This module is trusted.  Since the formula is assumed to be false, it may miss steps, but must not
 have extra ones: the opposite of what a safety proof needs.  To raise `EncodingError` is always
 sound, for the action then counts as unfair.
@@ -51,12 +65,17 @@ from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.values import is_tuple
 from modelcheck.proofs.first_order import expressions
 from modelcheck.proofs.first_order import values as fo
-from modelcheck.proofs.first_order.environment import FirstOrderEnv, SideConditions
+from modelcheck.proofs.first_order.environment import (
+    CardinalityDefinition,
+    FirstOrderEnv,
+    SideConditions,
+)
 from modelcheck.proofs.first_order.signature import exists
 from modelcheck.proofs.first_order.transition_system import (
     FirstOrderSystem,
     encode_clauses,
 )
+from modelcheck.proofs.parametric.dropped_bounds import WidenedParameters
 from modelcheck.proofs.proof_form.pipeline import ProofForm
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula
@@ -77,12 +96,8 @@ class ActionEncoder:
     form: ProofForm
     original: ir.Module
     """The spec with all its bounds, and with its loops whole."""
-    widened: Mapping[tuple[str, str], bool]
-    """By action and name, the parameters of fair actions from which the proof has dropped a bound.
-
-    The value is true if all those bounds are on attributes of classes, and none is in the
-    parameter's own annotation.
-    """
+    widened: WidenedParameters
+    """The parameters of fair actions from which the proof has dropped a bound, such as `le=N`."""
 
     def environment(self, side: SideConditions) -> FirstOrderEnv:
         """Return the environment of the pre-state."""
@@ -100,11 +115,11 @@ class ActionEncoder:
         )
 
     def enabledness(
-        self, name: str, hints: LivenessHints, shared: SideConditions
+        self, name: str, hints: LivenessHints, cardinalities: dict[str, CardinalityDefinition]
     ) -> tuple[Formula, Formula]:
         """Return side axioms, and the formula that the fair action `name` is enabled.
 
-        Of `shared`, only `cardinalities` changes: it gains the sizes of sets in these formulas.
+        `cardinalities` gains the definitions of the sizes of sets in these formulas.
         The caller must prove `hints.never_stutter`, which is taken on trust here.
         Raises: `EncodingError` if no such formula is known.
         """
@@ -120,50 +135,68 @@ class ActionEncoder:
             updates = ()
             while clauses and not isinstance(clauses[-1], ir.Guard):
                 clauses.pop()
-        # An action is enabled if *some* option of its choices changes the state, so they are bound
-        # like parameters.  But two kinds of step satisfy fairness and change no encoded field: a
-        # `@process` that resumes and comes back to the same state (a spin), and a delivery that
-        # only a history's list records.  A fair behaviour could take such an option forever.  Then
-        # *every* option must change the state, so the choice stays arbitrary.
-        may_idle = self.original.action(name).may_spin or self.original.histories
-        side = SideConditions(cardinalities=shared.cardinalities)
-        # In a lazy environment, an arbitrary choice adds no guard.  It adds an axiom that defines
-        # the chosen value, and to `side.possible` the condition that there is an option.
+        binds_choices = never_stutters or not self._may_idle(name)
+        side = SideConditions(cardinalities=cardinalities)
+        # Outside a loop, the evaluator would turn an arbitrary choice into a guard.  In a lazy loop
+        # it does what the module's example needs: it adds the axiom to `side.definitions`, and the
+        # first conjunct to `side.possible`.  Both are closed formulas.
         cases = [self.environment(side).in_loop(is_lazy=True)]
-        binds_choices = never_stutters or not may_idle
         for part in (*command.parameters, *clauses):
             cases = [inner for env in cases for inner in _cases(part, env, binds_choices)]
         enabled: list[Formula] = []
-        for env in cases:
+        for env in cases:  # `bound` has the variables of a case, and `path` its guards.
             after = {target: expressions.evaluate(value, env) for target, value in updates}
             changes_state = never_stutters or smt.neg(self.is_unchanged(after))
             enabled.append(exists(env.bound, env.path, changes_state))
         return smt.conj_all(side.definitions), smt.conj(*side.possible, smt.disj_all(enabled))
+
+    def _may_idle(self, name: str) -> bool:
+        """Return whether a step of the action may satisfy fairness, yet change no encoded field.
+
+        That is a `@process` that resumes and comes back to the same state (a spin), or a delivery
+        that only a history's list records.  A fair behaviour could take such an option forever.  So
+        it is not enough that another option changes the state, and choices must stay arbitrary.
+        """
+        return self.original.action(name).may_spin or bool(self.original.histories)
 
     def _obstacle(self, command: ir.GuardedCommand) -> str | None:
         """Return why the encoding of an action may be enabled where the action is not."""
         action = self.original.action(command.name)
         if action.timeout:
             return "the implicit guard of a timeout"
-        cuts = self.form.cuts.get(action.name, ())
+        if self._may_block_after_first_fragment(action.name):
+            return "a `require` or a choice in or after a loop"
+        for parameter in command.parameters:
+            # Without its bound, a parameter could enable the action by a value that the spec lacks.
+            widening = self.widened.get((action.name, parameter.name))
+            if widening is None:
+                continue
+            # A stored instance of a class is within its bounds, or else `mc check` has an error.
+            if not (widening.is_only_in_classes and _ranges_over_stored_values(parameter)):
+                return f"the parameter `{parameter.name}`, of which the proof drops a bound"
+        return None  # A body ranges over no type but a sort or an enum, and these have no bounds.
+
+    def _may_block_after_first_fragment(self, name: str) -> bool:
+        """Return whether the spec has a guard or a choice in or after a split loop of the action.
+
+        `proof_form` adds two kinds of guard, which every real iteration passes.  The fragment for
+        `for q in peers: require(q in up)` may be:
+
+            require(running == 1)    added: it reads a ghost
+            require(q in peers)      added: it has the source span of the loop itself
+            require(q in up)         the spec's own
+
+        Any other guard counts as the spec's own, which is the safe side.
+        """
+        cuts = self.form.cuts.get(name, ())  # one for each split loop
         later = [statement for cut in cuts for part in cut.fragments for statement in part.body]
-        guards = {
+        guard_spans = {
             node.span
             for node in walk_with_callees(*later)
             if isinstance(node, st.Require) and not self._reads_ghost(node)
         }
-        # The guard with a loop's own span only says that the target is one of its items.
-        if _has_choice(*later) or guards - {cut.loop.span for cut in cuts}:
-            return "a `require` or a choice in or after a loop"
-        for parameter in command.parameters:
-            # Without its bound, a parameter could enable the action by a value that the spec lacks.
-            if (key := (action.name, parameter.name)) not in self.widened:
-                continue
-            # A stored instance of a class is within its bounds, or else `mc check` has an error.
-            lost_only_bounds_of_classes = self.widened[key]
-            if not (lost_only_bounds_of_classes and _ranges_over_stored_values(parameter)):
-                return f"the parameter `{parameter.name}`, of which the proof drops a bound"
-        return None  # A body ranges over no type but a sort or an enum, and these have no bounds.
+        loop_spans = {cut.loop.span for cut in cuts}
+        return _has_choice(*later) or not guard_spans <= loop_spans
 
     def _reads_ghost(self, guard: st.Require) -> bool:
         """Return whether `proof_form` has added this guard: the spec's own can read no ghost."""
@@ -219,7 +252,7 @@ def _ranges_over_stored_values(parameter: st.Parameter) -> bool:
 
 
 def _with_choices_bound(clause: ir.Clause) -> list[ir.Clause]:
-    """Give a binding of its own to each choice that is always made, as in `s | {oneof(t)}`.
+    """Bind each choice that is always made to a name of its own, as in `s | {oneof(t)}`.
 
     `_cases` can quantify only over a choice that is a whole binding.  The new names recur in each
     clause, which is harmless, since no later clause reads them.

@@ -1,9 +1,10 @@
 """Termination measures: the well-founded orders of which a lexicographic ranking consists.
 
-A *measure* is a part of the state, together with a direction.  `field_measures` derives all of them
-from the types of the fields, `ranking_search` picks some, and `rule` proves that the steps respect
-those.  For one step, `Measure.relate` gives two formulas: that the step keeps the measure, and that
-it is monotone, which means that it keeps the measure or moves it in its direction.
+A *measure* is a part of the state, together with a direction.  In this package,
+`field_measures.py` derives all of them from the types of the fields, `ranking_search.py` picks
+some, and `rule.py` proves that the steps respect those.  For one step, `Measure.relate` gives two
+formulas: that the step keeps the measure, and that it is monotone, which means that it keeps the
+measure or moves it in its direction.
 
 For example, the field `tries: dict[Node, int]` has four measures:
 

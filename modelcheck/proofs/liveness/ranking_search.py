@@ -63,7 +63,7 @@ class RankingSearch:
             *safety.assumptions.values(),
             limit_axiom(rule.system),
         )
-        measures = rule.measures()
+        measures = rule.measures
         histories = tuple(f"{history.path}." for history in rule.original.histories)
         # The protocol's own sets and flags make the best explanations.  So flags precede numbers,
         # and the fields of histories, which only record events for the claims, come last.

@@ -14,9 +14,12 @@ The rule has four premises; `QueryKind` lists the queries of each.
    too, since they could keep disabling a fair one.
 2. Every action ends.  `proof_form` may have split it at its loops into *fragments*, which are steps
    here.  An iteration after which a `while` goes on must change the state, so 1 limits them.
+   For `while queue: queue.pop()` in `drain`, that is the query "drain.loop1 progresses".
 3. No step raises or reaches a limit of the encoding, and the claim does not raise.
 4. The claim is not *pending* in a resting state, and no step *escapes* it.  `leads_to(p, q)` is
    pending where `p and not q`, and a step from there escapes if it leads to neither (`conditions`).
+   A `q` that is true only between two fragments has not been reached.  So a fragment must not even
+   *lapse*, which is to lead from `p or q` to neither.
 
 For example, the fair action `work(p)` requires `p not in done` and adds `p` to `done`.  The claim
 is `eventually(p in done)`, and the ranking is ["`done` gains Node", "work"].  The main queries are:
@@ -37,7 +40,9 @@ This module is trusted, and must keep three things true.
   does not work is ignored, which only adds behaviours.  So are constraints, and strong fairness
   counts as weak.  As in safety proofs, a field may exceed a bound that was dropped.
 - The queries keep their names, and are encoded in the same order.  A recheck generates them again
-  for a stored certificate, and auxiliary symbols are numbered as they are declared.
+  for a stored certificate.  Every call that encodes anything in `system`, even an equality, may
+  number new symbols from one counter.  So encode a new query after all others.
+  tests/golden/test_released_proofs.py rechecks the certificates of earlier releases.
 
 Tests: tests/cli/test_prove_liveness.py has false claims that the safeguards must reject, and
 tests/differential/proofs/test_liveness_proofs_agree.py compares the rule with explicit search.
@@ -48,18 +53,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
-from functools import partial
+from functools import cached_property, partial
 from typing import Final, TypeAlias
 
-from modelcheck.ir import expr as ex
 from modelcheck.ir import module as ir
-from modelcheck.ir import stmt as st
-from modelcheck.ir import types as ty
-from modelcheck.ir.traversal import expand_statements, walk
-from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.first_order import expressions
 from modelcheck.proofs.first_order import values as fo
-from modelcheck.proofs.first_order.environment import SideConditions
+from modelcheck.proofs.first_order.environment import CardinalityDefinition, SideConditions
 from modelcheck.proofs.first_order.transition_system import (
     EncodedClaim,
     FirstOrderSystem,
@@ -75,8 +75,9 @@ from modelcheck.proofs.induction.k_induction import EVALUATION
 from modelcheck.proofs.liveness.conditions import conditions_of
 from modelcheck.proofs.liveness.enabledness import ActionEncoder
 from modelcheck.proofs.liveness.field_measures import state_measures
+from modelcheck.proofs.liveness.loop_iterations import encode_repeating_iteration
 from modelcheck.proofs.liveness.measures import Measure, limit_axiom
-from modelcheck.proofs.proof_form.loop_splitting import Cut, jump_of
+from modelcheck.proofs.parametric.dropped_bounds import WidenedParameters
 from modelcheck.proofs.proof_form.pipeline import ProofForm
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula
@@ -123,6 +124,8 @@ class RankedStep:
 
 
 RankingEntry: TypeAlias = Measure | RankedStep
+_Ranking: TypeAlias = Sequence[tuple[str, RankingEntry]]
+"""Each entry of a ranking, after its name in the hints."""
 
 
 def _query(
@@ -148,12 +151,13 @@ def _query(
 class _Collected:
     """What one call of `Rule.extend` gathers beside the queries.  Its helpers add to it."""
 
-    side: SideConditions = field(default_factory=SideConditions)
-    """The sizes of sets in the queries, and the *side axioms*, which define auxiliary terms.
+    axioms: list[Formula] = field(default_factory=list)
+    """The *side axioms*, which define auxiliary terms, such as the minimum of a set.
 
-    An axiom must be both here and in the premise of its query.  No query assumes this list: the
-    prover only checks that it is consistent, since a contradiction would prove anything.
+    The prover checks that they are consistent, since a contradiction would prove anything.
     """
+    cardinalities: dict[str, CardinalityDefinition] = field(default_factory=dict)
+    """The definitions of the sizes of sets that occur in the queries."""
     for_cross_check: dict[tuple[str, bool], Formula] = field(default_factory=dict)
     """Formulas that the cross-check compares with states of the Python class.  No query uses them.
 
@@ -161,74 +165,86 @@ class _Collected:
     `(action, False)` says that a fair action is disabled.
     """
 
+    def register(self, axioms: Formula, cardinalities: Mapping[str, CardinalityDefinition]) -> None:
+        """Note what a newly encoded formula rests on.  Its query must still assume the `axioms`."""
+        self.axioms.append(axioms)
+        self.cardinalities.update(cardinalities)
 
-@dataclass(eq=False)
+
+@frozen(eq=False)
+class ExtendedConditions:
+    """The result of `Rule.extend`.  The defaults describe a proof without temporal claims."""
+
+    conditions: VerificationConditions
+    """The queries of all claims, those about safety included."""
+    rule: Rule | None = None
+    ranking: _Ranking = ()
+    fair_actions: tuple[str, ...] = ()
+    """The actions whose fairness the queries assume."""
+    ignored_fairness: Mapping[str, str] = field(default_factory=dict[str, str])
+    """For each action or `@fair` method whose fairness is not assumed, the reason."""
+    unsupported: Mapping[str, str] = field(default_factory=dict[str, str])
+    """For each temporal claim that has no queries, the reason."""
+
+
+@frozen(eq=False)
+class _RestingStates:
+    """Formulas that every reachable resting state satisfies, and the fairness that they reflect."""
+
+    formulas: Sequence[Formula]
+    fair_actions: tuple[str, ...]
+    ignored_fairness: Mapping[str, str]
+
+
+@frozen(eq=False)
 class Rule:
-    """Encodes the queries of one proof.  Only `extend` assigns the fields with defaults."""
+    """Encodes the queries of one proof."""
 
     system: FirstOrderSystem
     """The encoding of `form`."""
     form: ProofForm
     original: ir.Module
     """The spec with all its bounds, and with its loops whole."""
-    widened: Mapping[tuple[str, str], bool]
-    """By action and name, the parameters that have lost a bound: see `ActionEncoder.widened`."""
-    ranking: Sequence[tuple[str, RankingEntry]] = ()
-    """Each entry of the ranking, after its name in the hints."""
-    ignored_fairness: dict[str, str] = field(default_factory=dict)
-    """For each action or `@fair` method whose fairness is not assumed, the reason."""
-    unsupported: dict[str, str] = field(default_factory=dict)
-    """For each claim that has no queries, the reason."""
+    widened: WidenedParameters
+    """The parameters of fair actions that have more values in `system` than in `original`."""
 
-    def extend(
-        self, safety: VerificationConditions, hints: LivenessHints
-    ) -> VerificationConditions:
+    def extend(self, safety: VerificationConditions, hints: LivenessHints) -> ExtendedConditions:
         """Add the queries of `hints.claims`.  The last of each is that about the resting states.
 
-        `safety` must have been encoded from `system`, and is not changed.  Call this only once: a
-        second call would number its symbols differently.
+        `safety` must have been encoded from `system`, and is not changed.  For a certificate,
+        nothing else may have been encoded since then, not even `measures`.
         """
-        # Encoding declares symbols, so certificates depend on the order of these calls.
         collected = _Collected()
-        self.ranking = [*self._resolve_ranking(hints.ranking)]
+        ranking = tuple(self._resolve_ranking(hints.ranking))
         # `EVALUATION` is the built-in claim that nothing raises or exceeds a bound: premise 3.
         # A query with a `raiser` asks whether another claim raises, which does not matter here.
         errors = [query for query in safety.queries[EVALUATION] if query.raiser is None]
         # The prover knows a query by its identity, so it solves these once for all claims.
-        shared = (*self._ranking_queries(hints), *self._loop_queries(collected), *errors)
-        at_rest, self.ignored_fairness = self._at_rest(hints, collected)
+        shared = (*self._ranking_queries(ranking, hints), *self._loop_queries(collected), *errors)
+        resting = self._resting_states(hints, collected)
+        unsupported: dict[str, str] = {}
         queries = dict(safety.queries)
         for name in hints.claims:
             try:
-                queries[name] = (*shared, *self._claim_queries(name, at_rest, collected))
+                queries[name] = (*shared, *self._claim_queries(name, resting.formulas, collected))
             except EncodingError as error:
-                self.unsupported[name] = f"it uses {error.why}"
-        return replace(
+                unsupported[name] = f"it uses {error.why}"
+        conditions = replace(
             safety,
             queries=queries,
             at_rest=collected.for_cross_check,
             # The new queries may name elements of a sort that the safety claims do not.
             sort_axioms=tuple(self.system.signature.sort_axioms()),
-            definitions={**safety.definitions, "liveness": tuple(collected.side.definitions)},
-            cardinalities={**safety.cardinalities, **collected.side.cardinalities},
+            definitions={**safety.definitions, "liveness": tuple(collected.axioms)},
+            cardinalities={**safety.cardinalities, **collected.cardinalities},
+        )
+        return ExtendedConditions(
+            conditions, self, ranking, resting.fair_actions, resting.ignored_fairness, unsupported
         )
 
-    @property
-    def fair_actions(self) -> tuple[str, ...]:
-        """The fair actions, without those that `extend` has put in `ignored_fairness`."""
-        ignored = self.ignored_fairness
-        return tuple(
-            action.name
-            for action in self.original.actions
-            if action.fair and action.name not in ignored
-        )
-
-    def measures(self) -> dict[str, Measure]:
-        """Return the measures by name.  This declares symbols, so do not call it before `extend`.
-
-        The *ghosts*, the fields that say which loop is running, have none: `is_unchanged` skips
-        them.  `RankingSearch` may call this because its rule has a separate `system`.
-        """
+    @cached_property
+    def measures(self) -> Mapping[str, Measure]:
+        """The measures by name.  The *ghosts*, fields that say which loop is running, have none."""
         return state_measures(self.system, omitted=self.form.ghosts)
 
     def is_unchanged(self, after: Mapping[str, fo.Value]) -> Formula:
@@ -243,7 +259,7 @@ class Rule:
 
     def _resolve_ranking(self, names: Sequence[str]) -> Iterator[tuple[str, RankingEntry]]:
         """Look up the names of a stored ranking, and skip the unknown ones."""
-        measures = self.measures()
+        measures = self.measures
         actions = {step.action for step in self.system.transitions}
         for name in names:
             if name in actions:
@@ -251,12 +267,13 @@ class Rule:
             elif name in measures:
                 yield name, measures[name]
 
-    def _ranking_queries(self, hints: LivenessHints) -> Iterator[Query]:
+    def _ranking_queries(self, ranking: _Ranking, hints: LivenessHints) -> Iterator[Query]:
         """Yield the queries of each step.  One that the ranking omits comes after all measures."""
+        # A number may rise only up to the *limit*, a symbol that exceeds the model's constants.
         has_large_limit = limit_axiom(self.system)
         for step in self.system.transitions:
             premise = [has_large_limit, step.enabled]
-            for name, entry in self.ranking:
+            for name, entry in ranking:
                 if isinstance(entry, Measure):
                     is_kept, is_monotone = entry.relate(self.system, step)
                     if is_monotone is not True:
@@ -276,22 +293,13 @@ class Rule:
 
     def _loop_queries(self, collected: _Collected) -> list[Query]:
         """Return a query for each split `while`.  A `for` ends, since its items are fixed."""
-        module = self.system.normal.module
         queries: list[Query] = []
         for name, cuts in self.form.cuts.items():
             for index, cut in enumerate(cuts):
                 if not cut.loop.is_while:
                     continue
-                # Encode the iteration as the only action of a module, by the usual passes.
-                action = replace(module.action(name), function=_repeating_iteration(cuts, index))
-                normal = normalise(ir.Typed(replace(module, actions=(action,), claims=())))
-                (command,) = self.form.rewrite_loops(normal).actions
-                # `encode_transition` looks `name` up among the actions, where an iteration without
-                # any effect may be missing.  So the step gets the iteration's name only afterwards.
-                step = self.system.encode_transition(name, command, self.system.fields)
-                step = replace(step, action=command.name)
-                collected.side.cardinalities |= step.cardinalities
-                collected.side.definitions.append(step.axioms)
+                step = encode_repeating_iteration(self.system, self.form, name, index)
+                collected.register(step.axioms, step.cardinalities)  # `enabled` implies the axioms.
                 stutters = self.is_unchanged(step.after.fields)
                 query = _query(
                     QueryKind.LOOP_PROGRESSES, step, "progresses", [step.enabled], stutters
@@ -311,15 +319,15 @@ class Rule:
         not_pending = self._encode_conditions(name, "pending", self.system.pre_state, collected)
         if not not_pending:
             raise EncodingError(_NO_RULE)
-        # The claim is not evaluated in the states between the fragments of an action.
+        # The claim is not evaluated in the states between the fragments of an action.  This test
+        # only compares a ghost with a literal, so it has nothing to register.
         is_visible = expressions.evaluate_bool(
-            self.form.between_steps, self._actions.environment(collected.side)
+            self.form.between_steps, self._actions.environment(SideConditions())
         )
         defined = [replace(part, holds=smt.neg(part.raises)) for part in not_pending]
         queries = [_claim_query(QueryKind.IS_DEFINED, None, "is defined", [is_visible], defined)]
 
         for step in self.system.transitions:
-            # A goal that is true only between two fragments has not been reached.
             role = "lapses" if step in self.system.fragments else "escapes"
             if parts := self._encode_conditions(name, role, step.after, collected):
                 query = _claim_query(
@@ -344,36 +352,37 @@ class Rule:
         claims = conditions_of(self.form.normal, name, role)
         parts = [self.system.encode_condition(claim, state) for claim in claims]
         for part in parts:
-            collected.side.cardinalities |= part.cardinalities
-            collected.side.definitions.append(part.side_axioms)
+            collected.register(part.side_axioms, part.cardinalities)
         return parts
 
     # --- Premise 4: resting states
 
-    def _at_rest(
-        self, hints: LivenessHints, collected: _Collected
-    ) -> tuple[list[Formula], dict[str, str]]:
-        """Return formulas that every reachable resting state satisfies, and `ignored_fairness`.
+    def _resting_states(self, hints: LivenessHints, collected: _Collected) -> _RestingStates:
+        """Encode that no fair action is enabled.
 
         Fairness is for each tuple of arguments, so at rest an action is disabled for all of them.
         Fairness must be the same at every size, which `analyse_unbounded_sorts` checks.
         """
         formulas: list[Formula] = []
+        assumed: list[str] = []
         ignored = {method.name: "it is a `@fair` method" for method in self.original.fair}
         for action in self.original.actions:
             if not action.fair:
                 continue
             try:
-                axioms, is_enabled = self._actions.enabledness(action.name, hints, collected.side)
+                axioms, is_enabled = self._actions.enabledness(
+                    action.name, hints, collected.cardinalities
+                )
             except EncodingError as error:
                 ignored[action.name] = f"it has {error.why}"
             else:
-                collected.side.definitions.append(axioms)
+                collected.register(axioms, cardinalities={})  # `enabledness` has added these.
+                assumed.append(action.name)
                 formulas += axioms, smt.neg(is_enabled)
                 collected.for_cross_check[action.name, False] = smt.conj(
                     axioms, smt.neg(is_enabled)
                 )
-        return formulas, ignored
+        return _RestingStates(formulas, tuple(assumed), ignored)
 
 
 def _claim_query(
@@ -387,28 +396,3 @@ def _claim_query(
     axioms = (part.side_axioms for part in parts)
     failure = smt.neg(smt.conj_all(part.holds for part in parts))
     return _query(kind, step, label, (*premise, *axioms), failure)
-
-
-def _repeating_iteration(cuts: Sequence[Cut], index: int) -> st.Function:
-    """Return the iteration of `cuts[index]`, disabled on the paths that leave that loop.
-
-    `cuts` are the split loops of one action.  Each path of a fragment ends in a `return`, which
-    enters a loop, repeats one, or ends the action (`jump_of`).  To keep too many paths is sound.
-    """
-
-    def may_repeat(statement: st.Return) -> bool:
-        if (jump := jump_of(statement)) is None:
-            return False
-        if jump.repeats:
-            return jump.index == index
-        # It enters another loop, after which this one may go on.
-        nodes = (node for part in cuts[jump.index].fragments for node in walk(*part.body))
-        return any(may_repeat(node) for node in nodes if isinstance(node, st.Return))
-
-    def restrict(statement: st.Stmt) -> Iterator[st.Stmt]:
-        if isinstance(statement, st.Return) and not may_repeat(statement):
-            yield st.Require(ex.Literal(False, ty.BOOL))
-        yield statement
-
-    iteration = cuts[index].iteration
-    return replace(iteration, body=expand_statements(iteration.body, restrict))

@@ -19,7 +19,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple, TypeAlias
 
 from annotated_types import Ge, Gt, Interval, Le, Len, Lt, MaxLen, MinLen, MultipleOf
 
@@ -107,16 +107,26 @@ def reload_without_bounds(spec: PreparedSpec, source: SourceFile) -> PreparedSpe
     return relaxed.with_lemmas([claim.name for claim in original.module.claims])
 
 
-def widened_parameters(original: LoadedSpec, relaxed: LoadedSpec) -> dict[tuple[str, str], bool]:
-    """Return the parameters of fair actions that have lost a bound, by action and name.
+class Widening(NamedTuple):
+    """How a parameter has lost bounds."""
 
-    The value says whether all these bounds are declared by classes, and not by the annotation.
-    """
+    is_only_in_classes: bool
+    """Whether they were all on attributes of classes, and none in its own annotation."""
+
+
+WidenedParameters: TypeAlias = dict[tuple[str, str], Widening]
+"""By the names of the action and the parameter.  One that has kept its bounds is absent."""
+
+
+def widened_parameters(original: LoadedSpec, relaxed: LoadedSpec) -> WidenedParameters:
+    """Return the parameters of fair actions that have lost a bound."""
     if relaxed is original:
         return {}
     before, after = dict(_bound_counts(original)), dict(_bound_counts(relaxed))
     return {
-        key: own == after[key][0] for key, (own, _) in before.items() if before[key] != after[key]
+        key: Widening(is_only_in_classes=own == after[key][0])
+        for key, (own, _) in before.items()
+        if before[key] != after[key]
     }
 
 

@@ -4,13 +4,17 @@
 `--recheck`.  The queries about safety come from `preparation/parameterized_encoding.py`, and
 `proofs/liveness` adds those about temporal claims.  For FIFO broadcast, a caller would write:
 
-    prover = ParameterizedProver(spec, ("Process",), deadline).prefer_split_loops()
+    prover = choose_loop_form(ParameterizedProver(spec, ("Process",), deadline))
     run = prover.prove()            # `run.results["fifo_order"]` names the lemmas of its proof
     prover.prove_claims()           # the same for the report, with the failures explained
 
 Only methods run an induction, and its outcome is an `InductionRun`.  With temporal claims there are
 two runs: `prove_safety` has a share of the time, and `prove` goes on from its proofs.  A prover
 keeps both, so a second call costs nothing.  `dataclasses.replace` gives a prover without either.
+
+A certificate depends on the order in which symbols are declared: first those of
+`encoding.conditions`, then those of `extended`, and then those of explanations.  Each of these
+needs the one before, so the members of a prover may be used in any order.
 
 A *ranking* (`LivenessHints`) is the argument for progress on which temporal proofs rest.  *Side
 axioms* define the auxiliary symbols of an encoded step.  A loop that has no direct encoding is
@@ -29,7 +33,6 @@ Tests: `test_unbounded_proofs.py` and `test_handler_results.py` in `tests/unit/p
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
@@ -49,11 +52,10 @@ from modelcheck.proofs.induction.k_induction import (
     Refuted,
 )
 from modelcheck.proofs.liveness.ranking_search import RankingSearch
-from modelcheck.proofs.liveness.rule import Rule
+from modelcheck.proofs.liveness.rule import ExtendedConditions, Rule
 from modelcheck.proofs.parametric.dropped_bounds import (
     widened_parameters,
 )
-from modelcheck.proofs.proof_form.loop_elimination import has_eliminable_loops
 from modelcheck.proofs.prove.assumptions.assumption_witnesses import WitnessSearch
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.explanation.failures import FailureExplainer
@@ -92,8 +94,8 @@ class InductionRun:
     unchecked_axioms: tuple[str, ...]
     """The steps whose side axioms were shown neither consistent nor contradictory."""
     encoding: SafetyEncoding
-    rule: Rule | None
-    """The encoder of the temporal claims, if this run has tried any."""
+    extended: ExtendedConditions
+    """The queries of this run, with the ranking and the fairness if it has temporal claims."""
     induction: FirstOrderProver
     """Has the queries, their unsat cores and the failures."""
 
@@ -147,15 +149,22 @@ class ParameterizedProver:
             source, self.choices, self.refuted, self.deadline, self.for_certificate
         )
         self._safety_run: InductionRun | None = None
-        """The outcome of `_prove_safety_in_share`, once it has returned."""
+        """The outcome of `prove_safety_in_share`, once it has returned."""
         self._full_run: InductionRun | None = None
         """The outcome of `prove`, once it has returned."""
+
+    def with_split_loops(self) -> ParameterizedProver:
+        """Return a new prover that splits all loops that have no direct encoding."""
+        split = replace(self, choices=replace(self.choices, eliminates_loops=False))
+        # `source` does not depend on the loops, and a new one would load the spec at several sizes.
+        split.encoding = replace(split.encoding, source=self.encoding.source)
+        return split
 
     # --- The queries
 
     @cached_property
     def temporal_names(self) -> tuple[str, ...]:
-        """The temporal claims to prove."""
+        """The temporal claims to prove: by `liveness`, else `selected`, else `proves_liveness`."""
         names = [claim.name for claim in self.spec.loaded.module.temporal]
         wanted = self.selected or (names if self.proves_liveness else ())
         if self.liveness:
@@ -164,7 +173,7 @@ class ParameterizedProver:
 
     @cached_property
     def rule(self) -> Rule:
-        """The encoder of the queries about temporal claims.  `conditions` fills in its findings."""
+        """The encoder of the queries about temporal claims."""
         original, relaxed = self.spec.loaded, self.encoding.source.relaxed.loaded
         widened = widened_parameters(original, relaxed) if self.temporal_names else {}
         return Rule(self.encoding.conditions.spec, self.encoding.form, original.module, widened)
@@ -185,32 +194,40 @@ class ParameterizedProver:
         return RankingSearch(scratch, safety, self.deadline).run(self.temporal_names, lemmas)
 
     @cached_property
-    def conditions(self) -> VerificationConditions:
+    def extended(self) -> ExtendedConditions:
         """All queries.  Those about temporal claims need `liveness_hints`, and so may take long."""
         with reporting_encoding_errors(self.spec):
             hints = self.liveness_hints
             safety = self.encoding.conditions
-            return self.rule.extend(safety, hints) if hints else safety
+            return self.rule.extend(safety, hints) if hints else ExtendedConditions(safety)
+
+    @property
+    def conditions(self) -> VerificationConditions:
+        """The queries of `extended`."""
+        return self.extended.conditions
 
     # --- The induction
 
     def prove(self) -> InductionRun:
         """Prove the selected claims, temporal ones included."""
-
-        def solve(induction: FirstOrderProver) -> _Results:
-            if self._has_two_runs:
-                # Proofs are stored by the identity of their queries, which both runs take from
-                # the same `encoding`.
-                induction.continue_from(self._prove_safety_in_share().induction)
-            return induction.prove_all(self.selected)
-
         if self._full_run is None:
-            self._full_run = self._run_checked(self.conditions, self.deadline, solve)
+            self._full_run = self._run_checked(self.extended, self.deadline, self._solve_all)
         return self._full_run
 
     def prove_safety(self) -> InductionRun:
         """Prove the selected safety claims, without a search for a ranking."""
-        return self._prove_safety_in_share() if self._has_two_runs else self.prove()
+        return self._separate_safety_run() or self.prove()
+
+    def prove_safety_in_share(self) -> InductionRun:
+        """Prove the selected safety claims in a share of the time.  `prove` goes on from there."""
+        if self._safety_run is None:
+            share = time_share(self.deadline, _SAFETY_TIME_FRACTION)
+            self._safety_run = self._run_checked(
+                ExtendedConditions(self.encoding.conditions),
+                share,
+                lambda induction: induction.prove_all(self.selected),
+            )
+        return self._safety_run
 
     def confirm(self, trial_results: _Results) -> InductionRun:
         """Make the checks of `prove`, but take the results from a trial on this very spec.
@@ -218,7 +235,7 @@ class ParameterizedProver:
         This prover must not be `is_trial` itself.  The results are trusted, and the run is not
         stored, so `prove` and `prove_claims` would start afresh.
         """
-        return self._run_checked(self.conditions, self.deadline, lambda _: trial_results)
+        return self._run_checked(self.extended, self.deadline, lambda _: trial_results)
 
     def proved_names(self) -> frozenset[str]:
         """Call `prove`, and return the names of the proved claims."""
@@ -235,38 +252,32 @@ class ParameterizedProver:
         """The limit that has cut `prove` or other work on the whole deadline short, if any."""
         return self._full_run.stopped if self._full_run else self.deadline.stopped
 
-    @property
-    def _has_two_runs(self) -> bool:
-        """Whether safety has a run of its own.  `_better_form` may start one in any spec."""
-        return bool(self.temporal_names) or self._safety_run is not None
+    def _separate_safety_run(self) -> InductionRun | None:
+        """Return the run for safety alone, if temporal claims need one or a caller has made one."""
+        return self.prove_safety_in_share() if self.temporal_names else self._safety_run
 
-    def _prove_safety_in_share(self) -> InductionRun:
-        if self._safety_run is None:
-            share = time_share(self.deadline, _SAFETY_TIME_FRACTION)
-            self._safety_run = self._run_checked(
-                self.encoding.conditions,
-                share,
-                lambda induction: induction.prove_all(self.selected),
-            )
-        return self._safety_run
+    def _solve_all(self, induction: FirstOrderProver) -> _Results:
+        if earlier := self._separate_safety_run():
+            # Proofs are stored by the identity of their queries, and `extended` has the very
+            # objects of `encoding.conditions`.
+            induction.continue_from(earlier.induction)
+        return induction.prove_all(self.selected)
 
     def _run_checked(
         self,
-        conditions: VerificationConditions,
+        extended: ExtendedConditions,
         deadline: Deadline,
         solve: Callable[[FirstOrderProver], _Results],
     ) -> InductionRun:
-        """Check that proofs of `conditions` would not be vacuous, and only then call `solve`."""
-        # Without temporal claims, `self.conditions` is this same object.
-        is_safety_only = conditions is self.encoding.conditions
-        rule = None if is_safety_only else self.rule
+        """Check that proofs of `extended` would not be vacuous, and only then call `solve`."""
+        conditions = extended.conditions
         induction = self._new_induction(conditions, deadline)
-        left_out = self._left_out_results(conditions, rule.unsupported if rule else {})
+        left_out = self._left_out_results(extended)
         unchecked_axioms = induction.check_consistency()
         doubt = self._check_assumptions(induction)
         results = solve(induction) if doubt is None else dict.fromkeys(conditions.queries, doubt)
         return InductionRun(
-            {**results, **left_out}, unchecked_axioms, self.encoding, rule, induction
+            {**results, **left_out}, unchecked_axioms, self.encoding, extended, induction
         )
 
     def _new_induction(
@@ -292,18 +303,15 @@ class ParameterizedProver:
             return Unknown(answer.reason, "whether any size satisfies the assumptions")
         return None
 
-    def _left_out_results(
-        self, conditions: VerificationConditions, unsupported: Mapping[str, str]
-    ) -> Mapping[str, Unknown]:
+    def _left_out_results(self, extended: ExtendedConditions) -> Mapping[str, Unknown]:
         """Say where and why each claim without an encoding is left out.
 
-        `unsupported` has the reasons for temporal claims.
         Raises: `ConfigError` (MC356) if none of the selected claims remains.
         """
         promises = global_order_errors(self.spec)
         errors = {
             name: promises.get(name) or not_encodable(error, self.spec)
-            for name, error in conditions.left_out.items()
+            for name, error in extended.conditions.left_out.items()
         }
         claims = self.spec.loaded.module.claims
         main_claims = [claim.name for claim in claims if claim.kind.is_safety and not claim.lemma]
@@ -313,80 +321,14 @@ class ParameterizedProver:
         are_all_refuted = self.refuted.keys() >= {*wanted}
         if are_all_left_out and not are_all_refuted:
             raise ConfigError(*dict.fromkeys(errors[name] for name in wanted))
-        results = {name: Unknown(Reason.NOT_ENCODABLE, why) for name, why in unsupported.items()}
+        results = {
+            name: Unknown(Reason.NOT_ENCODABLE, why) for name, why in extended.unsupported.items()
+        }
         for name, error in errors.items():
             place = f"{Path(error.span.path).name}:{error.span.line}"
             message = f"{place} uses {error.why}; {error.advice}"
             results[name] = Unknown(Reason.NOT_ENCODABLE, message)
         return results
-
-    # --- The choice between the two forms of a loop
-
-    def prefer_split_loops(
-        self,
-        record: Callable[[InductionRun], None] = lambda _: None,
-        *,
-        seeks_lemmas: bool = False,
-    ) -> ParameterizedProver:
-        """Return a prover that splits the loops, unless it fails and `self` proves as much.
-
-        Both forms are sound, but neither is always easier.  Elimination knows what a local list
-        holds.  Splitting is an induction over the iterations: that each one keeps
-        `len(taken) <= len(offered)` is easy, and that four in a row do can defeat the solver.
-        A tie goes to elimination, whose failures a lemma can repair.
-        `record` receives each run before the next can be cancelled.  `seeks_lemmas` says that a
-        search for lemmas follows, so the temporal claims can wait if safety is open.
-        """
-        if not has_eliminable_loops(self.encoding.source.normal):
-            return self
-        split = replace(self, choices=replace(self.choices, eliminates_loops=False))
-        # Generalising the spec again would load it at several sizes.
-        split.encoding = replace(split.encoding, source=self.encoding.source)
-        with suppress(ConfigError):  # Only the other form may have an encoding.
-            return self._better_form(split, record, seeks_lemmas=seeks_lemmas)
-        return self
-
-    def _better_form(
-        self,
-        split: ParameterizedProver,
-        record: Callable[[InductionRun], None],
-        *,
-        seeks_lemmas: bool,
-    ) -> ParameterizedProver:
-        """Return `split` or `self`, after as few of their four runs as decide between them.
-
-        Each of the two has a run for safety and a full run.  `self` is the one that eliminates
-        loops.  An *open* claim is one of `_open_names`.
-        """
-
-        def record_open(run: InductionRun) -> set[str]:
-            record(run)
-            return self._open_names(run)
-
-        split_safety = split.prove_safety()
-        open_in_split = record_open(split_safety)
-        if split_safety.stopped is Reason.INTERRUPTED or self.deadline.has_expired:
-            return split  # The command ends here, and this has what is proved so far.
-        is_safety_open = bool(open_in_split.difference(self.temporal_names))
-        if not is_safety_open:
-            still_open = record_open(split.prove())
-            if not still_open or split.stopped is not None:
-                return split
-        # Elimination gets only a share of the time, so that some is left if it turns out worse.
-        open_in_own = record_open(self._prove_safety_in_share())
-        if not open_in_own <= open_in_split:
-            return split
-        if is_safety_open and seeks_lemmas:
-            return self  # The lemmas for safety come before any temporal claim.
-        still_open = record_open(self.prove())
-        if not still_open:
-            return self
-        return self if still_open <= self._open_names(split.prove()) else split
-
-    def _open_names(self, run: InductionRun) -> set[str]:
-        """Return the wanted claims that are neither proved in `run` nor known to be false."""
-        wanted = {*(self.selected or run.results), *self.temporal_names}
-        return wanted.difference(run.proved, self.refuted)
 
     # --- The report
 

@@ -4,15 +4,21 @@ A liveness proof usually needs lemmas.  `proofs/liveness/rule.py` states its pre
 size, but IC3 needs formulas without quantifiers.  So `prove/find/all_sizes_search.py` gives an
 `Instance` a `LivenessGoals`, which restates the premises at the size of that instance.
 
-A claim `leads_to(p, q)` is *pending* in a state with `p and not q`.  It has two goals:
+A claim `leads_to(p, q)` is *pending* in a state with `p and not q`.  A step *escapes* it if it
+leads from there to neither.  `LivenessGoals.conditions` states the negations as claims, the
+`Instance` encodes these for each value of their parameters, and `LivenessGoals.encode` makes goals:
 
-    of states    if the claim is pending, some fair action can change the state
-    of steps     no step leads from a pending state to one with neither `p` nor `q`
+                 condition                                  goal
+    of states    not (p and not q)                          it holds, or a fair action can move
+    of steps     not (p and not q and not p' and not q')    it holds
 
-The lemmas must imply the first, which need not be inductive.  For example, the solver finds a state
-in which node 1 has sent, node 2 has not delivered, and the network is empty.  In every sample where
-the first two facts hold, the packet is in the network.  So IC3 blocks that state with the lemma "if
-`a` has sent, then `b` has delivered or the packet is in the network".
+Both goals also demand that the condition does not raise.  `eventually(q)` is *unconditional*: it
+has no `p` that a step could withdraw, and so no condition on steps.
+
+The lemmas must imply the goal of states, which need not be inductive.  For example, the solver
+finds a state in which node 1 has sent, node 2 has not delivered, and the network is empty.  In any
+*sample* (a state known to be reachable) with the first two facts, the packet is in the network.  So
+IC3 learns the lemma "if `a` has sent, then `b` has delivered or the packet is in the network".
 
 The rule also needs a *ranking*: measures that the steps decrease, so that they cannot go on for
 ever.  That may need lemmas too.  For the actions that seem to cycle, there are optional goals: that
@@ -58,11 +64,10 @@ class LivenessGoals:
     """The steps for which no ranking was found, if the search is for the lemmas of a ranking."""
 
     def conditions(self, module: Typed) -> Iterator[Claim]:
-        """Yield as covers that the claims are not pending, and that no step escapes them.
+        """Yield the conditions of the module's table, for each conjunct of the claims.
 
-        A step *escapes* if it leads from a pending state to one with neither `p` nor `q`.  An
-        unconditional conjunct, which has neither a `p` nor a temporal premise, holds even then.
-        The `Instance` encodes these covers with the spec's claims, and passes them to `encode`.
+        `derived_claim` negates the condition that it is given the name of.  The result has the kind
+        `COVER` only so that nothing assumes it, as it would an invariant.
         """
         for number, conjunct in enumerate(obligations(module, self.claims)):
             yield derived_claim(conjunct, "pending", number)
@@ -99,13 +104,9 @@ class LivenessGoals:
         for name in self.claims:
             own = [part for part in conditions if part.claim.temporal_claim == name]
             of_states = [part for part in own if not part.claim.over_steps]
-            # Errors are kept out of the disjunction, so that `can_move` does not excuse one.
-            errors = (case.raises for part in of_states for case in part.instances)
-            is_not_pending = smt.conj_all(part.may_hold for part in of_states)
-            is_defined = smt.neg(smt.disj_all(errors))
-            yield Goal(name, smt.conj(is_defined, smt.disj(is_not_pending, can_move)))
-            of_steps = (part.holds_for_all_bindings for part in own if part.claim.over_steps)
-            yield Goal(name, smt.conj_all(of_steps), over_steps=True)
+            of_steps = [part for part in own if part.claim.over_steps]
+            yield Goal(name, _never_rests_while_pending(of_states, can_move))
+            yield Goal(name, _never_escapes(of_steps), over_steps=True)
 
     def monotonicity(self, system: SymbolicSystem, predicate: EncodedClaim) -> Iterator[Goal]:
         """Yield that no cycling action makes `predicate` true, and that none makes it false."""
@@ -124,10 +125,24 @@ class LivenessGoals:
             yield Goal(self.claims[0], smt.implies(is_cycling, is_monotone), over_steps=True)
 
 
+def _never_rests_while_pending(conditions: Sequence[EncodedClaim], can_move: Formula) -> Formula:
+    """Encode the goal of states.  `instances` has a case for each value of the parameters."""
+    # `may_hold` says that each case is true or raises.  Errors are excluded outside the
+    # disjunction, so that `can_move` does not excuse one.
+    is_not_pending = smt.conj_all(part.may_hold for part in conditions)
+    raises = smt.disj_all(case.raises for part in conditions for case in part.instances)
+    return smt.conj(smt.neg(raises), smt.disj(is_not_pending, can_move))
+
+
+def _never_escapes(conditions: Sequence[EncodedClaim]) -> Formula:
+    """Encode the goal of steps: for all parameters, each condition is true and does not raise."""
+    return smt.conj_all(part.holds_for_all_bindings for part in conditions)
+
+
 def _as_connective(expr: ex.Expr) -> ex.Expr:
     """Rewrite `a > b` on Booleans to `a and not b`, and `a <= b` to `not a or b`.
 
-    Obligations and histories use these comparisons so that both operands are evaluated.  For the
+    Generated conditions use these comparisons so that both operands are evaluated.  For the
     vocabulary, `a` and `b` should be separate atoms.
     """
     match expr:

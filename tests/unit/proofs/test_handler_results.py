@@ -8,6 +8,7 @@ from modelcheck.cli.main import run
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order import induction
 from modelcheck.proofs.first_order.certificate_obligations import proof_outline
+from modelcheck.proofs.prove.loop_form import choose_loop_form
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
@@ -62,7 +63,7 @@ def test_a_certificate_rechecks_in_the_form_that_it_names(
 
 @pytest.mark.thorough
 def test_loops_are_eliminated_if_splitting_does_not_prove_the_claims(edited):
-    assert prover_for(edited("deliveries.py")).prefer_split_loops().proved_names() == ALL
+    assert choose_loop_form(prover_for(edited("deliveries.py"))).proved_names() == ALL
 
 
 @pytest.mark.thorough

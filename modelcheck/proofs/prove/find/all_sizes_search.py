@@ -169,7 +169,7 @@ def _search_temporal(
             trials.best = Trial(trials.claims, (), plain.prove().results)  # no lemma is of any use
             return
     trials.ranking = ranking
-    _search_by_ic3(trials, refuted, LivenessGoals(trials.claims, plain.rule.fair_actions))
+    _search_by_ic3(trials, refuted, LivenessGoals(trials.claims, plain.extended.fair_actions))
 
 
 def _rank_with_lemmas(

@@ -59,6 +59,7 @@ from modelcheck.proofs.prove.explicit.counterexamples import (
 )
 from modelcheck.proofs.prove.find.all_sizes_search import search_lemmas, search_with_liveness
 from modelcheck.proofs.prove.find.lemma_trials import LemmaTrials, Trial
+from modelcheck.proofs.prove.loop_form import choose_loop_form
 from modelcheck.proofs.prove.parameterized_proofs import InductionRun, ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
@@ -115,7 +116,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             task.report("trying the spec's own lemmas" if request.find else "proving the claims")
             record = partial(_record_proofs, task, attempt=attempt)
-            prover = prover.prefer_split_loops(record, seeks_lemmas=request.find)
+            prover = choose_loop_form(prover, record, seeks_lemmas=request.find)
             _record_proofs(task, prover.prove_safety(), attempt)
             if request.find and prover.stopped is not Reason.INTERRUPTED:
                 attempt, trial, untried = _find_best_trial(task, prover, attempt)
@@ -160,7 +161,7 @@ def _with_evidence(run: InductionRun, attempt: Attempt) -> Attempt:
         formulas=[run.induction.conditions],
         unchecked_axioms=run.unchecked_axioms,
         abstractions=run.encoding.abstractions,
-        liveness=describe_argument(run.rule) if run.rule else None,
+        liveness=describe_argument(run.extended),
     )
 
 
@@ -263,7 +264,7 @@ def _find_best_trial(
 ) -> _SearchOutcome:
     """Finish stage 1, and run stage 2 if it leaves claims open."""
     hopeless = {*plain.conditions.left_out, *plain.encoding.unprovable}  # no lemma helps these
-    hopeless.update(plain.rule.unsupported)  # Reading `plain.conditions` has filled this in.
+    hopeless.update(plain.extended.unsupported)
     claims = tuple(name for name in task.selected_names if name not in hopeless)
     trial = Trial(claims, lemmas=(), results=plain.prove_safety().results)
     if {*trial.open_claims} <= {*plain.temporal_names}:  # safety is settled

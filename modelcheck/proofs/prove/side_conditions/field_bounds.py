@@ -216,7 +216,7 @@ class FieldBounds:
         return standing
 
     def _prove_with_split_loops(self, names: set[str]) -> set[str]:
-        """Take step 3 in the other form, if there are two: see `prefer_split_loops`."""
+        """Take step 3 in the other form, if there are two: see `choose_loop_form`."""
         module = self.spec.loaded.module
         if not (is_first_order(module, self.for_all) and has_eliminable_loops(normalise(module))):
             return set()

@@ -31,6 +31,7 @@ from modelcheck.proofs.prove.cross_check import Formulas, walk_encodings
 from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.proofs.prove.explicit.counterexamples import assumptions_hold, format_sizes
 from modelcheck.proofs.prove.induction import InductionProver
+from modelcheck.proofs.prove.loop_form import choose_loop_form
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.preparation.relational_form import form_for_proof, selects_liveness
@@ -173,7 +174,8 @@ def _prove_claims(
     if is_first_order(spec.loaded.module, for_all):
         prover = ParameterizedProver(
             spec, for_all, deadline, for_certificate=False, selected=tuple(names)
-        ).prefer_split_loops()
+        )
+        prover = choose_loop_form(prover)
         run = prover.prove()
         # A claim may fail only for lack of a lemma on which the solver gave up.
         undecided = {

@@ -126,7 +126,7 @@ def build_parameterized_certificate(
         conditions = replace(conditions, assumptions=conditions.outdated_assumptions)
     inductions = fo_obligations.generate_scripts(conditions, outline, check_cancelled)
     lemma_names = spec.loaded.module.lemma_names()
-    names = (*conditions.left_out, *conditions.queries, *prover.rule.unsupported)
+    names = (*conditions.left_out, *conditions.queries, *prover.extended.unsupported)
     wanted = sorted(names, key=lambda name: name not in lemma_names)
     assumptions = conditions.spec.claims_of_kind(ClaimKind.ASSUME)
     sizes = (fo_obligations.sizes_obligation(conditions),)
