@@ -51,6 +51,7 @@ from modelcheck.proofs.prove.explicit.counterexamples import (
 )
 from modelcheck.proofs.prove.find.all_sizes_search import search_lemmas, search_with_liveness
 from modelcheck.proofs.prove.find.lemma_trials import LemmaTrials, Trial
+from modelcheck.proofs.prove.loop_form import choose_loop_form
 from modelcheck.proofs.prove.methods.induction_attempts import (
     record_proofs,
     with_evidence,
@@ -109,7 +110,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
         with translate_z3_errors(task.deadline.is_out_of_memory):
             task.report("trying the spec's own lemmas" if request.find else "proving the claims")
             record = partial(record_proofs, task, attempt=attempt)
-            prover = prover.prefer_split_loops(record, seeks_lemmas=request.find)
+            prover = choose_loop_form(prover, record, seeks_lemmas=request.find)
             record_proofs(task, prover.prove_safety(), attempt)
             if request.find and prover.stopped is not Reason.INTERRUPTED:
                 attempt, trial, untried = _find_best_trial(task, prover, attempt)
@@ -188,7 +189,7 @@ def _find_best_trial(
 ) -> _SearchOutcome:
     """Finish stage 1, and run stage 2 if it leaves claims open."""
     hopeless = {*plain.conditions.left_out, *plain.encoding.unprovable}  # no lemma helps these
-    hopeless.update(plain.rule.unsupported)  # Reading `plain.conditions` has filled this in.
+    hopeless.update(plain.extended.unsupported)
     claims = tuple(name for name in task.selected_names if name not in hopeless)
     trial = Trial(claims, lemmas=(), results=plain.prove_safety().results)
     if {*trial.open_claims} <= {*plain.temporal_names}:  # safety is settled

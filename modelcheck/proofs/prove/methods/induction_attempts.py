@@ -31,7 +31,7 @@ def with_evidence(run: InductionRun, attempt: Attempt) -> Attempt:
         formulas=[run.induction.conditions],
         unchecked_axioms=run.unchecked_axioms,
         abstractions=run.encoding.abstractions,
-        liveness=describe_argument(run.rule) if run.rule else None,
+        liveness=describe_argument(run.extended),
     )
 
 
