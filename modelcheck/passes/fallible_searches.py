@@ -34,7 +34,7 @@ def fallible_loops(node: traversal.Node) -> list[For | ex.Generator]:
             stops = traversal.has_node(Return, *body) or traversal.reaches_node(
                 (Require, ex.OneOf), *body
             )
-            return [node] if stops and _may_raise((*_lazy_parts(iterable), *body)) else []
+            return [node] if stops and may_raise((*_lazy_parts(iterable), *body)) else []
         case ex.Quantified(_, item, generators) | ex.Membership(
             _, ex.ListComprehension(item, generators, IterableType())
         ):
@@ -42,11 +42,11 @@ def fallible_loops(node: traversal.Node) -> list[For | ex.Generator]:
                 generator
                 for index, generator in enumerate(generators)
                 if any(order_sources(generator.iterable))
-                and _may_raise(_repeated_parts(generators[index:], item))
+                and may_raise(_repeated_parts(generators[index:], item))
             ]
         case ex.Membership(_, items) if _lazy_parts(items):
             loop = ex.Generator(("item",), False, items, (), span=node.span)
-            return [loop] if any(order_sources(items)) and _may_raise([items]) else []
+            return [loop] if any(order_sources(items)) and may_raise([items]) else []
         case _:
             return []
 
@@ -85,7 +85,8 @@ def _lazy_parts(iterable: Expr) -> list[traversal.Node]:
             return [iterable] if isinstance(iterable.type, IterableType) else []
 
 
-def _may_raise(code: Iterable[traversal.Node]) -> bool:
+def may_raise(code: Iterable[traversal.Node]) -> bool:
+    """Return whether the code or its helpers may raise.  A choice without options is no error."""
     return any(
         isinstance(node, Fail | KeyPlace | ex.Happened | ex.Possible)
         or (

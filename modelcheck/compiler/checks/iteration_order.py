@@ -24,7 +24,8 @@ the bodies of `for` statements.  Tests: `tests/unit/compiler/checks/test_checks_
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from dataclasses import replace
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from modelcheck.compiler.checks.call_graph import CallGraph, top_level_expressions
 from modelcheck.ir import expr as ex
@@ -36,7 +37,6 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, CallStmt, For, Function, KeyPlace, LocalPlace, Return
 from modelcheck.ir.traversal import (
     Node,
-    callees_in,
     children,
     find_nodes,
     generator_targets,
@@ -44,17 +44,23 @@ from modelcheck.ir.traversal import (
     return_values,
     walk,
     walk_statements,
+    walk_with_callees,
 )
 from modelcheck.ir.type_relations import try_element_type, unorderable_component
 from modelcheck.ir.values import Atom, scalars_in
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import depends_on_choice, may_choose, used_local_names
+from modelcheck.passes.fallible_searches import may_raise
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import memoised
 from modelcheck.source.span import NO_SPAN, Span
 
 if TYPE_CHECKING:
     from modelcheck.compiler.checks.list_orders import ListOrders
+
+_Comprehension: TypeAlias = (
+    ex.ListComprehension | ex.SetComprehension | ex.MapComprehension | ex.Quantified
+)
 
 
 class _Leak(NamedTuple):
@@ -143,9 +149,9 @@ def _check_node(node: Node, symmetric: set[str] | None) -> Iterator[Diagnostic]:
                     yield checks.SymmetricElement(atom.name, atom.type_name, span=node.span)
         case ex.MapComprehension():
             yield from _check_key_collisions(node)
-            yield from _check_choices_in_unordered(node, node.generators)
+            yield from _check_choices_in_unordered(node)
         case ex.SetComprehension() | ex.ListComprehension() | ex.Quantified():
-            yield from _check_choices_in_unordered(node, node.generators)
+            yield from _check_choices_in_unordered(node)
         case _:
             pass
 
@@ -437,24 +443,60 @@ def _determined_by_key(key: Expr) -> set[str]:
             return set()
 
 
-def _check_choices_in_unordered(
-    expr: Expr, generators: tuple[ex.Generator, ...]
-) -> Iterator[Diagnostic]:
+def _check_choices_in_unordered(expr: _Comprehension) -> Iterator[Diagnostic]:
     """Report a comprehension that makes a choice for each element of an unordered iterable.
 
     A choice is a `oneof`.  A whole sort (a `Domain`) is exempt, since every engine goes through it
     in the order of its elements, and all combinations of choices are explored.
+
+    Released specs may have a helper choose for each element if the first iterable chooses too.
+    These must keep compiling, so they are reported only if the order may matter.
     """
-    # The first iterable is evaluated once, so it may contain a choice.
-    evaluated_once = {id(node) for node in walk(generators[0].iterable)}
-    for generator in generators:
+    first, *rest = expr.generators
+    for generator in expr.generators:
         if has_defined_order(generator.iterable) or isinstance(generator.iterable, ex.Domain):
             continue
         what = _describe_iterable(generator.iterable)
-        repeated = [part for part in walk(expr) if id(part) not in evaluated_once]
-        chosen = [part for part in repeated if isinstance(part, ex.OneOf)]
-        if chosen:
+        # Leave out the first iterable.  It is evaluated once, so it may contain a choice.
+        placeholder = ex.Local("the iterable", first.iterable.type)
+        repeated = replace(expr, generators=(replace(first, iterable=placeholder), *rest))
+        is_rejected = _order_may_matter if may_choose(first.iterable) else may_choose
+        if chosen := [*find_nodes(ex.OneOf, repeated)]:
             yield checks.ChoiceInUnordered(what, span=chosen[0].span)
-        elif any(may_choose(*helper.body) for helper in callees_in(repeated)):
+        elif is_rejected(repeated):
             yield checks.ChoiceInUnordered(what, span=expr.span)
         return
+
+
+def _order_may_matter(expr: _Comprehension) -> bool:
+    """Return whether one element may disable the step while another stops the loop or raises.
+
+    If `toss(x)` is `oneof(range(x)) > 0`, then `any(toss(x) for x in table)` can be true for the
+    keys 3 and 0, but only if 3 comes first.
+    """
+    match expr:
+        case (
+            ex.Quantified()
+            | ex.ListComprehension(first_only=True)
+            | ex.ListComprehension(type=ty.IterableType())
+        ):
+            may_stop_early = True
+        case _:
+            may_stop_early = may_raise([expr])
+    return may_stop_early and any(map(_may_lack_options, walk_with_callees(expr)))
+
+
+def _may_lack_options(node: Node) -> bool:
+    """Return whether `node` is a choice that is not known to have an option."""
+    match node:
+        case ex.OneOf(
+            ex.Domain()
+            | ex.ListLiteral((_, *_))
+            | ex.SetLiteral((_, *_))
+            | ex.Subsets(_, ex.Literal(0), None)
+        ):
+            return False
+        case ex.OneOf(ex.Range(ex.Literal(int(start)), ex.Literal(int(stop)), ex.Literal(1))):
+            return start >= stop
+        case _:
+            return isinstance(node, ex.OneOf)

@@ -13,8 +13,8 @@ two runs: `prove_safety` has a share of the time, and `prove` goes on from its p
 keeps both, so a second call costs nothing.  `dataclasses.replace` gives a prover without either.
 
 A certificate depends on the order in which symbols are declared: first those of
-`encoding.conditions`, then those of `extended`, and then those of explanations.  Each of these
-needs the one before, so the members of a prover may be used in any order.
+`encoding.conditions`, then those of `extended`, and then those of explanations.  The prover's own
+members keep that order, but a caller must not encode anything with `rule` before `extended`.
 
 A *ranking* (`LivenessHints`) is the argument for progress on which temporal proofs rest.  *Side
 axioms* define the auxiliary symbols of an encoded step.  A loop that has no direct encoding is

@@ -243,10 +243,25 @@ def test_a_search_loop_that_returns_only_a_constant_is_accepted(tmp_path: Path) 
     assert actual == expected
 
 
-@pytest.mark.parametrize("rest", ["}", " if self.pick() == x}  # error: MC191"])
-def test_a_helper_may_choose_for_the_first_iterable_only(rest: str, tmp_path: Path) -> None:
-    step = "self.view[s] = {x for x in self.view[self.pick()]" + rest
-    helper = "\n\n    def pick(self) -> S:\n        return oneof(S)\n"
+@pytest.mark.parametrize(
+    ("consumer", "options", "mark"),
+    [
+        ("any(x == s for x in self.view[s if self.toss() else oneof(S)])", "range(self.n)", ""),
+        ("any({})", "[0, 1]", ""),
+        ("any({})", "(0, 1)", ""),
+        ("any({})", "range(2)", ""),
+        ("any({})", "range(self.n)", "  # error: MC191"),
+        ("True in ({})", "range(self.n)", "  # error: MC191"),
+        ("True in [{}]", "range(self.n)", ""),
+        ("True in [{}]", "range(1 // self.n)", "  # error: MC191"),
+    ],
+)
+def test_a_helper_may_choose_in_a_chosen_set_unless_the_order_may_matter(
+    consumer: str, options: str, mark: str, tmp_path: Path
+) -> None:
+    test = consumer.format("self.toss() for x in self.view[oneof(S)]")
+    step = f"self.grid[s][s] = {test}{mark}"
+    helper = f"\n\n    def toss(self) -> bool:\n        return oneof({options}) > 0\n"
     actual, expected = actual_and_expected_diagnostics(SPEC + " " * 8 + step + helper, tmp_path)
     assert actual == expected
 
