@@ -95,7 +95,7 @@ class BoundsChecker:
             members = [option for option in union.members if option.cls is not NoneType]
             if all(option.literals for option in members):
                 options = members
-        messages = [next(self.violations(obj, option, place), None) for option in options]
+        messages = [min(self.violations(obj, option, place), default=None) for option in options]
         if None not in messages:
             yield from filter(None, messages)
 

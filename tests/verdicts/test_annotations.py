@@ -8,9 +8,11 @@ from textwrap import dedent, indent
 
 import pytest
 
+from modelcheck.bounds import first_violation
 from modelcheck.cli.main import run
 from modelcheck.compiler import bound_checks
 from modelcheck.crosscheck.bounds import DeclaredBounds
+from modelcheck.runtime.description import TypeHint
 
 PRELUDE = """\
 from __future__ import annotations
@@ -348,3 +350,10 @@ def test_a_bound_that_depends_on_a_constant_is_not_proved_for_all(
     write_spec(*members, "owner: Node | None = None\n@assume\ndef positive(self): return N > 0")
     code = exit_code(f"prove --for-all {options}")
     assert code in {2, 20, 75} or "bounds are dropped" in capsys.readouterr().out
+
+
+def test_the_violation_in_an_optional_set_does_not_depend_on_its_order() -> None:
+    negative = TypeHint(int, limits=(("lt", 0),))
+    hint = TypeHint(options=(TypeHint(set, arguments=(negative,)), TypeHint(type(None))))
+    for members in ([0, 8], [8, 0]):  # They collide, so the set keeps their order.
+        assert first_violation({*members}, hint, "x", str) == "a member of x is 0, outside ..<0"
