@@ -151,8 +151,9 @@ class TypeHint:
         """The least and the greatest value, if this is a finite range of integers."""
         if self.cls is not int:
             return None
-        lows = [int(n) + (name == "gt") for name, n in self.limits if name in {"ge", "gt"}]
-        highs = [int(n) - (name == "lt") for name, n in self.limits if name in {"le", "lt"}]
+        finite = [(name, n) for name, n in self.limits if abs(n) < float("inf")]
+        lows = [int(n) + (name == "gt") for name, n in finite if name in {"ge", "gt"}]
+        highs = [int(n) - (name == "lt") for name, n in finite if name in {"le", "lt"}]
         return (max(lows), min(highs)) if lows and highs else None
 
     def as_argument(self, obj: PyObject) -> PyObject:

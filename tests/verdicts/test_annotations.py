@@ -357,3 +357,10 @@ def test_the_violation_in_an_optional_set_does_not_depend_on_its_order() -> None
     hint = TypeHint(options=(TypeHint(set, arguments=(negative,)), TypeHint(type(None))))
     for members in ([0, 8], [8, 0]):  # They collide, so the set keeps their order.
         assert first_violation({*members}, hint, "x", str) == "a member of x is 0, outside ..<0"
+
+
+def test_an_infinite_bound_of_a_parameter_excludes_no_argument(write_spec) -> None:
+    action = step("self.x = n", "n: Annotated[Small, Le(inf)]")
+    claim = "@invariant\ndef small(self): return self.x < 3"
+    write_spec("x: int = 0", action, claim, top="from math import inf")
+    assert exit_code("check") == 12
