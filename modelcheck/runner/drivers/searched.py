@@ -211,7 +211,8 @@ class HeldSearch:
         if self._receiver.on_stored is not None and self._stored:
             self._receiver.on_stored(self._stored[-1])
         if self._receiver.on_searched is not None and self._searched:
-            self._receiver.on_searched(convert(self._searched[0]))
+            self._receiver.on_searched(convert(self._searched.pop(0)))
+        self.discard()
 
     def discard(self) -> None:
         """Close the search and release its states.
