@@ -26,7 +26,7 @@ _INTERVAL_S: Final = 0.004
 _PHASES: Final = {
     "imports": ("<frozen importlib",),
     "cross-check": ("/crosscheck/", "/cross_check"),
-    "dead lines": ("/dead_code.py",),
+    "dead lines": ("/dead_code/",),
     "growth probe": ("/growth_probe.py",),
     "code generation": ("/codegen/", "/jit/"),
     "capacities": ("/capacities/",),

@@ -103,7 +103,7 @@ def search_and_cross_check(
         is_green = result.is_search_finished and not result.violations
         if not (options.finds_dead_code and is_green and searched):
             return result
-        from modelcheck.runner.dead_code import with_dead_code  # not needed before
+        from modelcheck.runner.dead_code.finder import with_dead_code  # not needed before
 
         limits = options.limits.remaining_after(time.monotonic() - start)
         return with_dead_code(spec.loaded, result, searched, limits)
@@ -210,7 +210,7 @@ def preload_engines() -> None:
     """Import the engines and LLVM once, so that forked children need not; it starts no thread."""
     import_module("modelcheck.runner.drivers.python")
     import_module("modelcheck.runner.cross_check")
-    import_module("modelcheck.runner.dead_code")
+    import_module("modelcheck.runner.dead_code.finder")
     if native_unavailable_reason() is None:
         import_module("modelcheck.runner.drivers.native")
         import_module("modelcheck.engines.native.jit.ir_modules")

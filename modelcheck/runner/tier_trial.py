@@ -36,8 +36,8 @@ from modelcheck.ir.expr import Happened, Possible
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.limits import Prefix
+from modelcheck.runner.drivers.held_search import HeldSearch
 from modelcheck.runner.drivers.python import explore
-from modelcheck.runner.drivers.searched import HeldSearch
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import PyObject

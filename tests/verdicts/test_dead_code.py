@@ -15,7 +15,8 @@ from support.documents.json_schema import schema_errors
 from modelcheck.cli.main import run
 from modelcheck.ir.traversal import transitive_callees
 from modelcheck.loader.syntax import canonical_iteration, line_probes
-from modelcheck.runner import cross_check, dead_code
+from modelcheck.runner import cross_check
+from modelcheck.runner.dead_code import call_graph
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
 
@@ -238,7 +239,7 @@ def test_nothing_is_dead_without_all_witnesses(options, write_spec):
 
 def test_a_failure_of_the_note_keeps_the_verdict(monkeypatch, write_spec):
     write_spec(HANDLER)
-    monkeypatch.setattr(dead_code, "parse", None)
+    monkeypatch.setattr(call_graph, "parse", None)
     assert run(["check", "s.py"]) == 0
 
 

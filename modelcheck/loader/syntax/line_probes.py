@@ -1,6 +1,6 @@
 """An AST rewrite for statement coverage: each statement of a function first sets a flag.
 
-The loader and the Python tier apply it to the user's modules, and `runner/dead_code.py` reads the
+The loader and the Python tier apply it to the user's modules, and `runner/dead_code/` reads the
 flags after a search, to report the code that never ran:
 
     7  def take(self):                def take(self):

@@ -1,9 +1,12 @@
 """Run an accelerator's IR in place of the methods of the class.
 
+The Python *tier* runs a spec's class on CPython. An *accelerator* is a compiled stand-in for a spec
+that depends on iteration orders. Its IR differs from the class: for example, it runs a loop over a
+set in two orders and fails if the results differ, whereas the method runs the loop once.
+
 The native engine needs Python for some of its work, such as the initial states and the steps of a
-trace. It normally calls the spec's methods. But the class does not iterate as its accelerator does
-(see `runner/accelerated_search.py`), so the two could disagree within one search. `interpreted`
-therefore overrides each step and claim with a method that interprets its IR.
+trace. It normally calls the spec's methods, which could here disagree with the compiled code.
+`interpreted` therefore overrides each step and claim with a method that interprets its IR.
 
 For an action with `self.n += 1`, that method converts the instance's fields to IR values, executes
 the body, and assigns the new `n` to the instance. To the engine it is an ordinary method: it makes
@@ -21,9 +24,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import reduce
 from operator import attrgetter
-from typing import NoReturn
+from typing import Final, NoReturn
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.engines.native.abi.bailouts import NeedsPythonEngine, Unsupported
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.state_proxies import stored_value
 from modelcheck.engines.python.value_conversion import to_declared_value, to_object
@@ -38,18 +42,29 @@ from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter import environment, evaluation
+from modelcheck.source.diagnostic import InternalError
 
 
 class HandOver(BaseException):  # The engine takes an `Exception` for an evaluation error.
     """Only the Python tier can go on."""
 
 
+HAND_OVERS: Final = (
+    HandOver,
+    NeedsPythonEngine,
+    Unsupported,
+    environment.Misspeculation,
+    InternalError,
+)
+"""The exceptions that mean that the accelerator cannot answer, although the tier may."""
+
+
 def interpreted(accelerator: LoadedSpec) -> Program:
     """Return a program whose steps and claims never run on the class.
 
-    Assumptions are not overridden: `Tier.adopt` reports those that the tier evaluates. Temporal
+    Assumptions are not overridden: the tier evaluates those that are reported. Temporal
     claims need no override, since `is_interpreted` makes the engine take them from the IR.
-    Whoever runs the program must catch `HAND_OVERS` (`runner/accelerated_search.py`).
+    Whoever runs the program must catch `HAND_OVERS`.
     """
     module, program = accelerator.module, build_program(accelerator)
     claims = [claim for claim in module.claims if claim.kind is not ClaimKind.ASSUME]
@@ -58,11 +73,13 @@ def interpreted(accelerator: LoadedSpec) -> Program:
         function.name: _as_method(function, accelerator)
         for function in (*module.transition_functions(), *predicates)
     }
-    # The interpreter stops a search of a collection at its first match, so it misses an error at a
-    # later item (MC409). `@init` and the `recoverable` claims therefore hand over if they have such
-    # a search. Other functions need no guard. If compiled code leaves one to the interpreter,
-    # either the result has a slowdown, for which `Tier.adopt` hands over, or the liveness check
-    # raises.
+    # In `any(table[k] for k in keys)` over a set, compiled code fails if any key is missing. The
+    # interpreter stops at the first match, and may miss that error. So no verdict may rest on the
+    # interpretation of such a *fallible loop*:
+    # - `@init` and the `recoverable` claims hand over here if they have one.
+    # - Any other function runs compiled. If that code leaves it to the interpreter, the search
+    #   lists this in `Result.slowdowns`, for which `TierReplay.adopt` hands over, and the liveness
+    #   check raises one of `HAND_OVERS`.
     recoverable = (claim.function for claim in claims if claim.kind is ClaimKind.RECOVERABLE)
     for function in (module.init, *recoverable):
         if any(map(fallible_loops, walk_with_callees(*function.body))):
@@ -125,7 +142,7 @@ def _current_fields(proxy: PyObject, module: Module) -> dict[str, Value]:
 
 
 def read_fields(instance: PyObject, module: Module) -> dict[str, Value]:
-    """Return the accelerator's values for the fields of an instance, of either tier."""
+    """Return the accelerator's values for the fields of its own instance or the tier's."""
     return {
         field.name: to_declared_value(attrgetter(field.name)(instance), field.type)
         for field in module.fields

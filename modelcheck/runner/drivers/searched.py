@@ -4,7 +4,7 @@ A `Result` has only verdicts, traces and counts, but some later stages need the 
 Each driver in this folder stores them differently, so it wraps its store in the records below, and
 passes them to two callbacks of `Options`:
 
-- `on_searched` gets a `Searched`, for `runner/cross_check.py` and `runner/dead_code.py`.
+- `on_searched` gets a `Searched`, for `runner/cross_check.py` and `runner/dead_code/`.
 - `on_stored` gets a `StoredSearch`, for the profile and the restart in `commands/check/`.
 
 A state has three forms. It is *interned* in the Python engine (a tuple of value ids), *packed* in
@@ -27,7 +27,6 @@ Tests: `tests/crosscheck/test_witnesses.py`, and `tests/cli/reports/test_profile
 
 from __future__ import annotations
 
-from dataclasses import replace
 from heapq import heappop, heappush
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
@@ -42,7 +41,6 @@ if TYPE_CHECKING:
     from modelcheck.engines.native.jit.compiler import Kernel
     from modelcheck.engines.native.search.initial_states import InitialStates
     from modelcheck.engines.native.search.python_fallback import PythonFallback
-    from modelcheck.engines.options import Options
     from modelcheck.engines.python.choice_enumeration import InternedState
     from modelcheck.engines.python.transition_system import TransitionSystem
     from modelcheck.engines.symmetry_group import SymmetryGroup
@@ -184,41 +182,3 @@ class StoredSearch(NamedTuple):
     level_starts: Sequence[int]
     reader: StateReader | None = None
     remains: Remains | None = None
-
-
-class HeldSearch:
-    """Holds back what a tentative search hands over, until its result is accepted.
-
-    Otherwise the cross-check could get the states of a search whose result was dropped.
-    """
-
-    def __init__(self, options: Options) -> None:
-        self._receiver = options
-        self._searched: list[Searched] = []
-        self._stored: list[StoredSearch] = []
-        self.options = replace(
-            options, on_searched=self._searched.append, on_stored=self._stored.append
-        )
-        """The options with which to run the tentative search."""
-
-    def accept(self, convert: Callable[[Searched], Searched] = lambda searched: searched) -> None:
-        """Pass the search on to the callbacks of the original options.
-
-        Call it at most once. The receiver of `on_searched` then has to close the search. If there
-        were several searches it gets the first, which is the one that `runner/engine_selection.py`
-        would cross-check. `convert` adapts it for the receiver, as `Tier.as_searched` does.
-        """
-        if self._receiver.on_stored is not None and self._stored:
-            self._receiver.on_stored(self._stored[-1])
-        if self._receiver.on_searched is not None and self._searched:
-            self._receiver.on_searched(convert(self._searched.pop(0)))
-        self.discard()
-
-    def discard(self) -> None:
-        """Close the search and release its states.
-
-        Only a sharded search needs closing. For any other it is enough to drop this object.
-        """
-        while self._searched:
-            self._searched.pop().close()
-        self._stored.clear()

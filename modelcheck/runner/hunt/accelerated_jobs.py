@@ -27,8 +27,8 @@ from modelcheck.engines.native.jit.tiered_compilation import SharedCode
 from modelcheck.engines.options import EngineOptions
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.runner.accelerated_search import HAND_OVERS, Tier
-from modelcheck.runner.drivers.interpreted_accelerator import interpreted
+from modelcheck.runner.drivers.interpreted_accelerator import HAND_OVERS, interpreted
+from modelcheck.runner.drivers.tier_replay import TierReplay
 from modelcheck.runner.hunt.native_jobs import NativeJobs
 from modelcheck.semantics.results.verdict import LassoLoop, Violated
 
@@ -43,7 +43,7 @@ class AcceleratedJobs:
     slowdowns: tuple[()] = ()
     """None are reported, since they would describe the accelerator and not the user's spec."""
 
-    def __init__(self, native: NativeJobs, tier: Tier) -> None:
+    def __init__(self, native: NativeJobs, tier: TierReplay) -> None:
         self._native, self._tier = native, tier
         self.workers, self.has_all_initial_states = native.workers, native.has_all_initial_states
 
@@ -66,6 +66,8 @@ class AcceleratedJobs:
             try:
                 return self._native.run(todo, targets, total, poll)
             finally:  # A limit ends the jobs with an exception, but also leaves findings.
+                # A hand-over here replaces that exception. The stop is not lost, since `poll`
+                # tests the interrupt, the clock and the memory again in the next job.
                 self._confirm_new_findings(total, known)
         return None
 
@@ -100,9 +102,10 @@ def accelerated_jobs(
     compiled for the same accelerator, which the hunt then borrows.
     """
     with suppress(*HAND_OVERS):
+        # Where the jobs need Python, they must interpret the IR and not call the class.
         stand_in = replace(
             interpreted(accelerator), module=spec_to_compile(accelerator.module, names)
         )
         native = NativeJobs(stand_in, names, temporal, engine, shared)
-        return AcceleratedJobs(native, Tier(program, accelerator.module))
+        return AcceleratedJobs(native, TierReplay(program, accelerator.module))
     return None
