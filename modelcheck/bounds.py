@@ -5,8 +5,9 @@ describes each part that is out of bounds.  If `counts` is a list of integers in
 gives "counts[1] is 4, outside 0..3".  The parts of an object of another class are not checked.
 
 The Python engine uses this module for states and arguments.  Compiled code has the same bounds in
-its types, or as statements from `compiler/bound_checks.py`.  The two must agree, or a verdict would
-depend on the engine; `tests/differential/constructs/test_bounds_matrix.py` compares them.
+its types, or as statements from `compiler/bound_conditions.py`, which also lists the parts of a
+`TypeHint`.  The two must agree, or a verdict would depend on the engine;
+`tests/differential/constructs/test_bounds_matrix.py` compares them.
 """
 
 from __future__ import annotations

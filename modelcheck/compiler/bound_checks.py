@@ -23,8 +23,11 @@ The bounds come from *hints* (`TypeHint`), the normal form of annotations on the
 spec's class has none of these statements, so the Python engine tests the same hints with
 `modelcheck/bounds.py`.
 
-Invariant: a value of an IR type passes the tests of `_TestBuilder` exactly if `bounds.py` accepts
-it.  Otherwise a verdict depends on the engine, so a new kind of bound must be added to both.
+This module decides where the tests go, and `bound_conditions.py` builds them.
+
+The bounds in a record class apply even where no annotation names it, as in a bare `list`.  They
+have one source, the table `bounded_classes`.  The Python engine gets only hints, so `with_records`
+attaches that table to a hint that needs it, as `hint.records`.
 
 Tests: `tests/differential/constructs/test_bounds_matrix.py` compares the engines; see also
 `tests/verdicts/test_annotations.py`.
@@ -32,15 +35,13 @@ Tests: `tests/differential/constructs/test_bounds_matrix.py` compares the engine
 
 from __future__ import annotations
 
-from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import replace
-from math import ceil, floor
 from typing import Final
 
-from modelcheck.bounds import is_within_bounds
+from modelcheck.compiler.bound_conditions import ConditionBuilder
 from modelcheck.compiler.loaded_spec import LoadedSpec
-from modelcheck.compiler.lowering.core.builders import arith, bind, compare, conjunction, size
+from modelcheck.compiler.lowering.core.builders import bind, conjunction
 from modelcheck.compiler.lowering.core.context import LoweringContext
 from modelcheck.compiler.python_tier.members import MemberCollector
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser
@@ -50,18 +51,12 @@ from modelcheck.ir import temporal
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Field, Refinement, Typed
-from modelcheck.ir.values import is_tuple
-from modelcheck.lang import Map
 from modelcheck.passes.effects import block_effects, read_set, with_epilogue
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.interpreter.domains import enumerate_type
 
 _ANY: Final = TypeHint()
 """The hint that admits every value."""
-_SEQUENCE_CLASSES: Final = {cls.__name__: cls for cls in (list, tuple, deque, OrderedDict)}
-"""The class that an IR list stands for, by the value of its `ListKind`."""
 _FALSE: Final = ex.Literal(False, ty.BOOL)
 
 
@@ -78,12 +73,12 @@ def with_bound_checks(spec: LoadedSpec, context: LoweringContext) -> LoadedSpec:
     module = spec.module
     members = MemberCollector(spec.file, HintAnalyser.for_file(spec.file))
     members.collect(spec.spec_class, module.span)
-    builder = _TestBuilder(spec.classes, members.hints.bounded_classes)
+    builder = ConditionBuilder(spec.classes, members.hints.bounded_classes)
     tests: dict[Field, Expr] = {}
     # A proof may drop the bounds that it cannot prove.  It must not get them back as checks.
     if not spec.file.unproved_bounds:
-        tests = _field_tests(module.fields, members, builder, context)
-    guards = _ParameterGuards(members, builder, context)
+        tests = _field_tests(module.fields, members, builder, symbolic_counters=context.field_types)
+    guards = _ParameterGuards(members, builder, context.guarded_parameters)
 
     initial_checks = [_check(field, test) for field, test in tests.items()]
     module = replace(
@@ -116,11 +111,15 @@ class _ParameterGuards:
     """Makes actions and claims skip the arguments that are outside their parameters' bounds."""
 
     def __init__(
-        self, members: MemberCollector, builder: _TestBuilder, context: LoweringContext
+        self,
+        members: MemberCollector,
+        builder: ConditionBuilder,
+        guarded_parameters: Container[tuple[str, str]],
     ) -> None:
         self._members = members
         self._builder = builder
-        self._guarded_parameters = context.guarded_parameters
+        self._guarded_parameters = guarded_parameters
+        """The names of a function and of a parameter whose values come from a guard."""
         self._methods = {method.qualified_name: method for method in members.methods}
         self.argument_hints: dict[str, dict[int, TypeHint]] = {}
         """The hint of each parameter that has got a test so far, by function and position."""
@@ -165,7 +164,7 @@ class _ParameterGuards:
                 # Its values come from a guard, as in `require(m in self.network)`.  A bound on an
                 # attribute of `m` must not hide a message that is really there.
                 hint = hint.outermost
-                builder = _TestBuilder(self._builder.classes, records={})
+                builder = ConditionBuilder(self._builder.classes, records={})
             else:
                 hint = self._members.hints.with_records(hint)
                 builder = self._builder
@@ -180,8 +179,8 @@ class _ParameterGuards:
 def _field_tests(
     fields: Iterable[Field],
     members: MemberCollector,
-    builder: _TestBuilder,
-    context: LoweringContext,
+    builder: ConditionBuilder,
+    symbolic_counters: Container[str],
 ) -> dict[Field, Expr]:
     """Return the condition that a field is within its bounds, where its type does not imply it."""
     tests: dict[Field, Expr] = {}
@@ -191,7 +190,7 @@ def _field_tests(
         hint = members.field_hints.get(field.name, _ANY)
         # A proof for all sizes replaces the types of counters by unbounded ones
         # (`parameterized_encoding.py`).  The range for one size must not return as a check.
-        if field.name in context.field_types:
+        if field.name in symbolic_counters:
             hint = _without_range(hint)
         if conjuncts := [*builder.tests(value, hint)]:
             tests[field] = conjunction(conjuncts, field.span)
@@ -199,7 +198,11 @@ def _field_tests(
 
 
 def _without_range(hint: TypeHint) -> TypeHint:
-    """Drop the range of a counter, or of a dict of them, which a proof has made symbolic."""
+    """Drop the range of a counter, or of a dict of them, which a proof has made symbolic.
+
+    A record keeps the ranges of its attributes as checks.  That is sound, since the proof removes
+    size-dependent bounds from the source, and refuses a module that differs between sizes.
+    """
     if hint.cls is int:
         kept = tuple((name, limit) for name, limit in hint.limits if name == "multiple_of")
         return replace(hint, limits=kept)
@@ -246,7 +249,7 @@ def _checked_mapping(mapping: Refinement, abstract: LoadedSpec) -> Refinement:
         hint = abstract.field_hints.get(field.name, _ANY)
         # A lowered mapping keeps each field of the abstract state in a local.
         value = ex.Local(f"{mapping.mapped}.{field.name}", field.type, span=function.span)
-        tests = _TestBuilder(abstract.classes, hint.records).tests(value, hint)
+        tests = ConditionBuilder(abstract.classes, hint.records).tests(value, hint)
         checks += (_check(field, test) for test in tests)
     return replace(mapping, function=replace(function, body=with_epilogue(function.body, checks)))
 
@@ -265,168 +268,3 @@ def _with_guarded_domain(parameter: st.Parameter, tests: Sequence[Expr]) -> st.P
     generators = (ex.Generator(("the guard",), False, once, tuple(tests)), generator)
     type_ = ty.SetType(member.type, frozen=True)
     return replace(parameter, domain=ex.SetComprehension(member, generators, type_))
-
-
-class _TestBuilder:
-    """Translates hints to IR conditions, by recursion over a value's type and its hint.
-
-    For `xs: list[Annotated[int, MultipleOf(2)]]`, the one condition is
-    `all(item % 2 == 0 for item in xs)`.
-    """
-
-    def __init__(self, classes: Mapping[str, type], records: Mapping[type, TypeHint]) -> None:
-        self.classes = classes
-        """The Python class of each record and enum, by its name in the IR."""
-        self._records = records
-        """The bounds that record classes declare, which apply wherever an instance is stored."""
-
-    def tests(self, value: Expr, hint: TypeHint, depth: int = 0) -> Iterator[Expr]:
-        """Yield the conjuncts that `value` is within `hint`, except those that its type implies.
-
-        `depth` counts the enclosing quantifiers, so that their variables get distinct names.
-        """
-        span = value.span
-        if isinstance(value.type, ty.UnionType):
-            for member in value.type.options:
-                if tests := [*self.tests(ex.Narrow(value, member, span=span), hint, depth)]:
-                    is_other = ex.Not(ex.IsInstance(value, (member,), span=span), span=span)
-                    yield ex.Or((is_other, conjunction(tests, span)), span=span)
-            return
-        # Several members of a union hint may have this type.  The value must satisfy one of them.
-        options = [option for option in hint.members if self._describes(option, value.type)]
-        cases = [[*self._own_tests(value, option, depth)] for option in options or [_ANY]]
-        if len(cases) == 1:
-            yield from cases[0]
-        elif all(cases):  # A member without tests admits every value.
-            yield ex.Or(tuple(conjunction(tests, span) for tests in cases), span=span)
-
-    def _describes(self, hint: TypeHint, type_: ty.Type) -> bool:
-        """Return whether a member of a union is about the values of this type.
-
-        `TypeHint.describes` takes an object, so this passes it a sample of the right class: with
-        the right keys for a `TypedDict`, and of the right length for a tuple.
-        """
-        match type_:
-            case ty.RecordType(_, fields) if ty.is_dict_record(type_):
-                return hint.describes(dict(fields))
-            case ty.RecordType(name, fields) if is_tuple(name):
-                return hint.describes(fields)
-            case ty.StrType() | ty.ListType(kind=ty.ListKind.STR):
-                return hint.describes("")
-            case ty.RecordType(name) | ty.EnumType(name):
-                return hint.literals is None and issubclass(self.classes[name], hint.cls)
-            case ty.IntType():
-                return hint.describes(0)
-            case ty.BoolType():
-                return hint.describes(False)
-            case ty.SetType(frozen=frozen):
-                return hint.describes(frozenset() if frozen else set())
-            case ty.MapType(frozen=frozen):
-                return hint.describes(Map() if frozen else defaultdict())
-            case ty.BagType():
-                return hint.describes(Counter())
-            case ty.ListType(kind=kind):
-                return hint.describes(_SEQUENCE_CLASSES[kind.value]())
-            case _:
-                return False
-
-    def _own_tests(self, value: Expr, hint: TypeHint, depth: int) -> Iterator[Expr]:
-        """Yield the conjuncts of `tests` where neither the type nor the hint is a union."""
-        span, type_ = value.span, value.type
-        match type_:
-            case ty.IntType(low, high):
-                yield from _integer_tests(value, hint.number_limits, low, high)
-                if hint.literals is not None and not type_.is_literal:
-                    numbers = frozenset(number for number in hint.literals if type(number) is int)
-                    if low is None or high is None or not numbers.issuperset(range(low, high + 1)):
-                        allowed = ex.Literal(numbers, ty.SetType(ty.INT, frozen=True), span=span)
-                        yield ex.Membership(value, allowed, span=span)
-            case ty.BoolType() | ty.EnumType():
-                # There are few values, so ask `bounds.py` about each and exclude those that it
-                # rejects.
-                constants = enumerate_type(type_)
-                objects: PyObject = constants
-                if type(type_) is ty.EnumType:
-                    objects = self.classes[type_.name]
-                for constant, obj in zip(constants, objects, strict=True):
-                    if not is_within_bounds(obj, hint):
-                        yield compare(value, "!=", ex.Literal(constant, type_, span=span))
-            case ty.RecordType(name, fields):
-                # The length of a tuple or dict record is fixed, so a bound on it is decided here.
-                # `fields` stands in for a value of that length.  A dataclass (`by_class`) has none.
-                has_length = ty.is_dict_record(type_) or not type_.by_class
-                if has_length and not is_within_bounds(fields, TypeHint(limits=hint.limits)):
-                    yield _FALSE
-                cls = self.classes.get(name, tuple)
-                record_hint = self._records.get(cls, hint)
-                for key, part_type in fields:
-                    part_hint = (record_hint.attributes_of(cls) | record_hint.items).get(key, _ANY)
-                    yield from self.tests(
-                        ex.Attribute(value, key, part_type, span=span), part_hint, depth
-                    )
-            case _:
-                yield from self._collection_tests(value, hint, depth)
-
-    def _collection_tests(self, value: Expr, hint: TypeHint, depth: int) -> Iterator[Expr]:
-        """Yield the tests of a collection's size and contents; none for any other value."""
-        span, type_ = value.span, value.type
-        # The elements of a dict are its keys.  A missing type argument admits everything.
-        element_hint, value_hint, *_ = (*hint.arguments, _ANY, _ANY)
-
-        def for_all(items: Expr, inner: TypeHint, *, of_values: bool = False) -> Iterator[Expr]:
-            """Yield the test of all `items` or, with `of_values`, of `value[item]` for each."""
-            item, generator = bind(f"the item {depth}", items)
-            part: Expr = item
-            if of_values and isinstance(type_, ty.MapType):
-                part = ex.Lookup(value, item, type_.value, span=span)
-            elif of_values and isinstance(type_, ty.BagType):
-                part = ex.CountOf(value, item, ty.IntType(1, type_.max_count), span=span)
-            if tests := [*self.tests(part, inner, depth + 1)]:
-                body = conjunction(tests, span)
-                yield ex.Quantified(ex.Quantifier.ALL, body, (generator,), span=span)
-
-        match type_:
-            case ty.SetType():
-                yield from _integer_tests(size(value), hint.length_limits, low=0, high=None)
-                yield from for_all(value, element_hint)
-            case ty.ListType(_, max_length, kind=kind):
-                yield from _integer_tests(size(value), hint.length_limits, low=0, high=max_length)
-                if kind is ty.ListKind.ORDERED_DICT:  # It is stored as a list of pairs.
-                    element_hint = TypeHint(tuple, attributes={"0": element_hint, "1": value_hint})
-                yield from for_all(value, element_hint)
-            case ty.MapType(key):
-                keys = ex.Keys(value, ty.IterableType(key, ordered=False), span=span)
-                yield from _integer_tests(size(value), hint.length_limits, low=0, high=None)
-                yield from for_all(keys, element_hint)
-                yield from for_all(keys, value_hint, of_values=True)
-            case ty.BagType(element):
-                # The length of a `Counter` is the number of its distinct elements.
-                elements = ex.Convert(value, ty.SetType(element), span=span)
-                yield from _integer_tests(size(elements), hint.length_limits, low=0, high=None)
-                yield from for_all(value, element_hint)
-                yield from for_all(value, hint.counts, of_values=True)
-            case _:
-                pass
-
-
-def _integer_tests(
-    value: Expr, limits: Iterable[tuple[str, PyObject]], low: int | None, high: int | None
-) -> Iterator[Expr]:
-    """Yield a test for each limit that the range from `low` to `high` does not imply.
-
-    A limit has its name from `annotated_types`: `multiple_of`, a lower one (`ge`, `gt`,
-    `min_length`) or an upper one (`le`, `lt`, `max_length`).  It need not be an integer: `gt` 0.5
-    gives `value >= 1`.
-    """
-    for name, limit in limits:
-        if name == "multiple_of":
-            # `int` loses nothing: `HintAnalyser` drops a factor that is 0 or a fraction.
-            yield compare(arith(value, "%", abs(int(limit))), "==", 0)
-        elif name in {"ge", "gt", "min_length"}:
-            least = floor(limit) + 1 if name == "gt" else ceil(limit)
-            if low is None or low < least:
-                yield compare(value, ">=", least)
-        else:
-            greatest = ceil(limit) - 1 if name == "lt" else floor(limit)
-            if high is None or high > greatest:
-                yield compare(value, "<=", greatest)

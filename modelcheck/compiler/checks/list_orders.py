@@ -7,7 +7,7 @@
 `Node` is a symmetric sort, so `out` has no defined order, and two appends do not commute in
 general.  Yet this loop always has the same result, because the items for any one target keep their
 order.  This analysis shows that, so that `loop_commutativity.py` and `iteration_order.py` accept
-the spec.  `pipeline.py` asks `checks/driver.py` for it only after those checks fail without it.
+the spec.  `check_module` asks `checks/driver.py` for it only after those checks fail without it.
 
 Terms:
 

@@ -2,7 +2,7 @@
 
 A process keeps its locals between steps in a *frame*: a record with one class for each `yield`.  A
 *slot* is an attribute of a frame.  Compiled states are trees of values, so a slot cannot share an
-object with a field.  If the alias analysis finds sharing, `pipeline._with_keyed_frames` tries this
+object with a field.  If the alias analysis finds sharing, `compiler/value_semantics.py` tries this
 rewrite, which stores a *reference* in the slot: a record of the keys that lead to the object.
 
     cart = self.carts[name]                   cart = self.carts[name]

@@ -5,7 +5,7 @@ hold an object, `frames.py` saves a *reference*: the keys of the object's place,
 `self.carts[k]`.  That is only right while the object stays there.  After `self.carts[k] = Cart()`,
 CPython's process still has the old cart, but the reference names the new one: it *dangles*.
 
-`pipeline._with_keyed_frames` therefore has this pass instrument the actions.  A new local, `lost`,
+`compiler/value_semantics.py` therefore has this pass instrument the actions.  A new local, `lost`,
 holds the instances of a process whose frames may dangle.  For a process `p`:
 
     the action                      with its tests

@@ -2,7 +2,7 @@
 
 A compiled dict has no insertion order, but a list of `(key, value)` pairs has.
 `association_lists.py` converts dicts that are whole variables.  For one inside a record or a
-container, this pass converts every dict of its type, which is then *listed*.  `pipeline.py` lists
+container, this pass converts every dict of its type, which is then *listed*.  `check_module` lists
 only `OrderedDict`s; `accelerator.py` also chooses types of plain dicts.
 An *accelerator* is compiled code that must have the same states as the *Python tier*, which runs
 the spec on CPython and stores the insertion order of only some dicts: see `OrderMask`.

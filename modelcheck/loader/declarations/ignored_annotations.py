@@ -48,7 +48,7 @@ def next_ignored(
 
     They are unchanged if the spec has a real mistake, which no further attempt should hide. `None`
     stands for the first attempt, so it differs from an empty set: even that causes a retry, in
-    which `compiler/pipeline.py` starts with its most general lowerings.
+    which `compiler/attempts.py` starts with its most general lowerings.
     """
     ignored = file.ignored_annotations
     # An error that `rejects` bars the spec from every engine; any other only from the compiler.

@@ -250,7 +250,7 @@ def test_a_manifest_with_the_other_counts_of_the_python_tier_passes_with_a_note(
     text = spec_text(body, change)
     (spec := tmp_path / "spec.py").write_text(PRELUDE + text, "utf-8")
     with monkeypatch.context() as patch:
-        patch.setattr("modelcheck.compiler.pipeline._with_keyed_frames", lambda *_: None)
+        patch.setattr("modelcheck.compiler.value_semantics._with_keyed_frames", lambda *_: None)
         assert run(["gate", "--write", "--yes", str(spec)]) == 0
     assert run(["gate", "--fresh", str(spec)]) == 0
     assert "now compiles" in "".join(capsys.readouterr())

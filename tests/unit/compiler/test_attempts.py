@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from modelcheck.compiler import pipeline, tiers
+from modelcheck.compiler import attempts, pipeline, tiers
 from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.ir.digest import module_digest
@@ -251,7 +251,7 @@ def test_there_is_no_retry_without_a_suspect_annotation(monkeypatch: pytest.Monk
 
 
 def test_presuming_strings_keeps_the_inferred_types(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pipeline, "Inference", starts := Mock(wraps=pipeline.Inference))
+    monkeypatch.setattr(attempts, "Inference", starts := Mock(wraps=attempts.Inference))
     text = TABLE + "        self.size = len('%d' % self.size)\n"
     file = load_spec_file(Path("table.py"), {}, text=text)
     assert pipeline.lower(replace(file, presumed_integers=frozenset({0})), "Table").is_speculative

@@ -1,0 +1,269 @@
+"""Give a lowered module value semantics, and check that it still means what its class does.
+
+CPython shares objects and keeps dicts in insertion order.  The IR copies values, and its sets and
+dicts have no order.  `check_module` runs the analyses in `checks/`, which report each place where
+that could matter (a *violation*), and the rewrites that remove such places.  For example,
+`log = self.logs[n]; log.append(1)` mutates an alias, and becomes `self.logs[n].append(1)`.
+
+The stages run in this order:
+
+1. A read of a `defaultdict` becomes a write, which the alias analysis must see.
+2. References become the places that they refer to, and all general checks run.
+3. If objects are still shared, a suspended process keeps their keys in place of the objects.
+4. `OrderedDict`s become lists, which requires that no alias is left.  That provides new orders, so
+   the orders are checked again.
+5. A store to a record's attribute becomes a store of the record.  The analyses above need the
+   original form.
+6. A spec with monotonic sorts must be invariant under shifting them.
+
+Invariant: a module without violations means what the class does.  The exception is a module with
+`loaded.defers_order_checks`, an *accelerator*, whose orders `accelerator.py` checks later.
+
+Stores identify a spec by its IR, so a stronger rewrite applies only where the simpler one fails.
+`inference.uses(Fallback.OBJECTS)` guards those rewrites.  If it returns false, it also asks
+`attempts.py` for another attempt in which it is true, so it must be the last test of a condition.
+
+A *presumption* is a guess that compiled code tests at run time.  `loaded.presumed_integers` is
+nonempty if the command allows them, empty once one has failed, and otherwise `None`.
+
+Passes that few specs need are imported where they are used, to save start-up time.
+Tests: `tests/unit/compiler/checks/`, `tests/differential/constructs/test_saved_references.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import NamedTuple
+
+from modelcheck.compiler.checks.alias_analysis import ALIAS_DIAGNOSTICS, check_aliasing
+from modelcheck.compiler.checks.call_graph import CallGraph
+from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS, check_orders, run_checks
+from modelcheck.compiler.lowering.core.coercions import is_variadic_tuple
+from modelcheck.compiler.lowering.core.context import (
+    LoweringContext,
+)
+from modelcheck.compiler.lowering.core.inference import (
+    Fallback,
+    Inference,
+)
+from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
+from modelcheck.compiler.processes import as_held_object, with_saved_locals
+from modelcheck.compiler.references.inlining import writes_in_expressions
+from modelcheck.compiler.references.record_updates import eliminate_record_places, has_record_places
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Claim, Module, Typed
+from modelcheck.ir.traversal import is_expr
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.types import is_mutable
+from modelcheck.ir.values import is_tuple
+from modelcheck.loader.spec_file import LoadedFile
+from modelcheck.source.diagnostic import Diagnostic, SpecError
+
+
+class Checked(NamedTuple):
+    """A module after some of the stages, with the violations that are left in it."""
+
+    module: Typed
+    violations: tuple[Diagnostic, ...]
+
+    @property
+    def alias_violations(self) -> list[Diagnostic]:
+        return [error for error in self.violations if isinstance(error, ALIAS_DIAGNOSTICS)]
+
+    @property
+    def non_order_violations(self) -> tuple[Diagnostic, ...]:
+        return tuple(error for error in self.violations if not isinstance(error, ORDER_DIAGNOSTICS))
+
+
+def check_module(lowered: Typed, context: LoweringContext) -> Checked:
+    """Run all stages on the module that was lowered in `context`.
+
+    The `has_*` flags of `context` say which constructs lowering has met.
+    Raises: `SpecError` if a rewrite does not apply.
+    """
+    if context.list_in_tuple and _stores_list_in_tuple(with_all_claim_bodies(lowered)):
+        return Checked(lowered, (context.list_in_tuple,))
+    if context.has_defaultdicts:
+        from modelcheck.compiler.rewrites.default_reads import insert_defaults
+
+        lowered = insert_defaults(lowered)
+
+    graph = CallGraph()
+    unshared = _without_references(lowered, context, graph)
+    # An object that is still shared may be one that a process holds across a `yield`.
+    held = unshared.alias_violations
+    if held and context.inference.uses(Fallback.OBJECTS):
+        keyed = _with_keyed_frames(lowered, context, graph) or unshared
+        unshared = Checked(keyed.module, with_saved_locals(keyed.violations, keyed.module))
+
+    module, violations = _with_known_orders(unshared, context)
+    if held and violations and not unshared.non_order_violations:
+        # Order violations alone would promise an accelerator, but that cannot use stage 3.
+        violations = (*violations, *map(as_held_object, with_saved_locals(held, lowered)))
+
+    if has_record_places(with_all_claim_bodies(module)):
+        module = eliminate_record_places(module)
+    if context.has_monotonic_sorts and not violations:
+        from modelcheck.compiler.checks.shift_invariance import check_shift_invariance
+
+        violations = check_shift_invariance(module, context.monotonic_calls)
+    return Checked(module, violations)
+
+
+def _without_references(lowered: Typed, context: LoweringContext, graph: CallGraph) -> Checked:
+    """Run stage 2."""
+    # A context has only one module, so it can cache this for the check of the accelerator.
+    if context.resolved_aliases is None:
+        context.resolved_aliases = _resolve_aliases(lowered, graph, context.inference)
+    module, aliases = context.resolved_aliases
+    violations = _run_checks(with_all_claim_bodies(module), graph, aliases, context.loaded)
+    return Checked(module, violations)
+
+
+def _with_known_orders(checked: Checked, context: LoweringContext) -> Checked:
+    """Run stage 4, which keeps all violations that are not about orders."""
+    module, others = checked.module, checked.non_order_violations
+    has_association_lists = context.has_ordered_dicts and not others
+    if has_association_lists:
+        module = _without_ordered_dicts(module, context)
+    if context.loaded.defers_order_checks:
+        return Checked(module, others)
+    has_order_violations = len(others) < len(checked.violations)
+    if has_association_lists or has_order_violations:
+        return _refine_order(module, others, context)
+    return checked
+
+
+def _stores_list_in_tuple(module: Module) -> bool:
+    """Return whether a tuple with a list is in a field or another value, or passes as immutable."""
+    types = {node.type for node in CallGraph().all_nodes(module) if is_expr(node)}
+    parts = set(module.stored_types())
+    for type_ in types:
+        itself, *inner = nested_types(type_)
+        parts.update(inner)
+        if not is_mutable(itself):  # A temporary tuple that is typed as mutable is tracked.
+            parts.add(itself)
+    tuples = (
+        part for part in parts if is_variadic_tuple(part) or is_tuple(getattr(part, "name", ""))
+    )
+    return any(is_mutable(item) for part in tuples for item in nested_types(part))
+
+
+def _run_checks(
+    module: Typed, graph: CallGraph, aliases: Iterable[Diagnostic], loaded: LoadedFile
+) -> tuple[Diagnostic, ...]:
+    # A parameter may have too many values to list (MC229) if the sizes come from a log or a proof
+    # has dropped bounds.  So may that of an action whose arguments a log supplies.
+    return run_checks(
+        module,
+        graph,
+        aliases,
+        limits_bindings=not (loaded.is_grown or loaded.has_dropped_bounds),
+        lists_actions=not loaded.has_logged_arguments,
+        libraries=[file.source for file in loaded.imported.values() if file.is_library],
+    )
+
+
+def _resolve_aliases(
+    original: Typed, graph: CallGraph, inference: Inference
+) -> tuple[Typed, tuple[Diagnostic, ...]]:
+    """Replace references by places until no mutation has an alias; return the aliases left."""
+    module, is_precise = original, inference.fallback >= Fallback.OBJECTS
+    aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
+    # The second try also follows objects through temporary lists.  Each starts from the original.
+    for by_keys in (False, True):
+        if not _has_aliases(aliases) or (by_keys and not inference.uses(Fallback.OBJECTS)):
+            break
+        from modelcheck.compiler.references.propagation import resolve_references  # start-up time
+
+        resolved = resolve_references(original, by_keys=by_keys)
+        # Discard a result in which an expression writes a field, which the IR forbids.
+        if not writes_in_expressions(with_all_claim_bodies(resolved)):
+            module = resolved
+            aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
+    return module, aliases
+
+
+def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph) -> Checked | None:
+    """Return `module` with references in its frames, and its diagnostics, if that is possible.
+
+    A *frame* holds the locals of a suspended process: see `references/frames.py`.  `module` must be
+    the one from before `_resolve_aliases`, since the rewrite resolves references itself.
+
+    On success, `context` gets the classes of the references, and becomes speculative.
+    """
+    from modelcheck.compiler.references import frames, validity_checks  # start-up time
+
+    # The rewrite needs a presumption.  An accelerator must have the states that the class has on
+    # CPython, whose frames hold objects.
+    if not context.loaded.presumed_integers or context.is_for_accelerator():
+        return None
+    if (rewritten := frames.with_references(module)) is None:
+        return None
+    result, keyed = rewritten
+    if writes_in_expressions(with_all_claim_bodies(result)):
+        return None
+    context.classes.update(keyed.classes())
+    context.inference.is_speculative = True
+    checked = with_all_claim_bodies(result)
+    aliases = check_aliasing(checked, graph, is_precise=True)
+    violations = _run_checks(checked, graph, aliases, context.loaded)
+    result = validity_checks.with_presumptions(frames.without_marks(result), keyed)
+    return Checked(result, violations)
+
+
+def _has_aliases(violations: Iterable[Diagnostic]) -> bool:
+    return any(isinstance(violation, ALIAS_DIAGNOSTICS) for violation in violations)
+
+
+def _without_ordered_dicts(module: Typed, context: LoweringContext) -> Typed:
+    """Store each `OrderedDict` as a list of pairs: by variable if possible, or else by type."""
+    from modelcheck.compiler.rewrites.association_lists import store_as_association_lists
+
+    try:
+        return store_as_association_lists(module)
+    except SpecError:
+        from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state
+
+        lister = DictLister()
+        if module.refinements or not can_list_state(module, lister):
+            raise
+        # An accelerator lists them together with its plain dicts.
+        return module if context.loaded.defers_order_checks else lister.visit(module)
+
+
+def _refine_order(
+    module: Typed, others: tuple[Diagnostic, ...], context: LoweringContext
+) -> Checked:
+    """Check the iteration orders again, more precisely; the `others` violations stand."""
+    plain = _recheck_orders(module, others, follows_calls=False)
+    # The extended analysis rests on a presumption, so it is off once one has failed.
+    has_misspeculated = context.loaded.presumed_integers == frozenset()
+    if len(plain.violations) > len(others) and not has_misspeculated:
+        extended = _recheck_orders(module, others, follows_calls=True)
+        if extended.violations or context.inference.uses(Fallback.OBJECTS):
+            return extended
+    return plain
+
+
+def _recheck_orders(
+    module: Typed, others: tuple[Diagnostic, ...], *, follows_calls: bool
+) -> Checked:
+    from modelcheck.compiler.rewrites.order_refinement import refine_order
+
+    refined = refine_order(module, follows_calls=follows_calls)
+    kept = (*others, *check_orders(with_all_claim_bodies(refined), tracks_lists=follows_calls))
+    return Checked(refined, tuple(sorted(kept, key=lambda error: (error.span, error.code))))
+
+
+def with_all_claim_bodies(module: Typed) -> Typed:
+    """Add temporal, fairness and refinement bodies as claims, so that the same checks apply.
+
+    The result is only for analyses.  A search of it would check those bodies as real claims.
+    """
+    bodies = [body for claim in module.temporal for body in claim.bodies]
+    bodies += [constraint.function for constraint in module.fair]
+    claims = [Claim(ClaimKind.STEP_INVARIANT, body, over_steps=True) for body in bodies]
+    claims += map(spec_classes.mapping_as_claim, module.refinements)
+    return Typed(replace(module, claims=(*module.claims, *claims))) if claims else module
