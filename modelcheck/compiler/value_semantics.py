@@ -1,4 +1,4 @@
-"""Give a lowered module value semantics, and check that it still means what its class does.
+"""Convert a module to value semantics, and check that it still means what its class does.
 
 CPython shares objects and keeps dicts in insertion order.  The IR copies values, and its sets and
 dicts have no order.  `check_module` runs the analyses in `checks/`, which report each place where

@@ -121,7 +121,7 @@ class TierReplay:
                 if evaluator.bad_prefix_length(states) is None:
                     raise HandOver
                 return Violated(trace, violation.binding)
-            if states[-1] != states[violation.loop.start]:  # The tier may tell more states apart.
+            if states[-1] != states[violation.loop.start]:  # The tier may distinguish more states.
                 raise HandOver
             # The trace of a cycle ends with its first state again, which the evaluator takes only
             # once. A lasso that stutters has no such repetition.
