@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import takewhile
+from math import ceil, floor, inf
 from numbers import Number
 from typing import Final, NamedTuple
 
@@ -151,9 +152,14 @@ class TypeHint:
         """The least and the greatest value, if this is a finite range of integers."""
         if self.cls is not int:
             return None
-        finite = [(name, n) for name, n in self.limits if abs(n) < float("inf")]
-        lows = [int(n) + (name == "gt") for name, n in finite if name in {"ge", "gt"}]
-        highs = [int(n) - (name == "lt") for name, n in finite if name in {"le", "lt"}]
+        finite = [(name, n) for name, n in self.limits if abs(n) < inf]
+        # A limit may be a fraction: `Lt(2.5)` admits 2.
+        lows = [
+            floor(n) + 1 if name == "gt" else ceil(n) for name, n in finite if name in {"ge", "gt"}
+        ]
+        highs = [
+            ceil(n) - 1 if name == "lt" else floor(n) for name, n in finite if name in {"le", "lt"}
+        ]
         return (max(lows), min(highs)) if lows and highs else None
 
     def as_argument(self, obj: PyObject) -> PyObject:

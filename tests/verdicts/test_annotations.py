@@ -364,3 +364,16 @@ def test_an_infinite_bound_of_a_parameter_excludes_no_argument(write_spec) -> No
     claim = "@invariant\ndef small(self): return self.x < 3"
     write_spec("x: int = 0", action, claim, top="from math import inf")
     assert exit_code("check") == 12
+
+
+@pytest.mark.parametrize(("limit", "end"), [("lt=5 / 2", 2), ("gt=-0.5", 0)])
+def test_a_fractional_bound_admits_the_nearest_argument(limit, end, write_spec) -> None:
+    # The compiler stops at `rate`, before it can reject the bound (MC207).
+    action = step("self.x = n", f"rate: Literal[0.5], n: Annotated[Small, Interval({limit})]")
+    write_spec("x: int = 1", action, f"@invariant\ndef inner(self): return self.x != {end}")
+    assert exit_code("check") == 12
+
+
+def test_fractional_bounds_are_rounded_inwards() -> None:
+    assert TypeHint(int, limits=(("ge", 0.5), ("le", 2.5))).integer_bounds == (1, 2)
+    assert TypeHint(int, limits=(("ge", -2.5), ("le", -0.5))).integer_bounds == (-2, -1)
