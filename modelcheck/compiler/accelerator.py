@@ -15,8 +15,8 @@ As on the tier, `{a: 1, b: 2}` and `{b: 2, a: 1}` are then two states.
 Invariant: an accelerator has the tier's states and steps, or else an evaluation error, after which
 the tier searches instead.  `compile_accelerator` names the only states that it may merge.  The
 order analysis must accept the rewritten module, so a use that the rewrites miss leaves the spec
-without an accelerator, and never with a wrong one.  Only `runner/accelerated_search.py` may run an
-accelerator, since it replays each trace on the tier.
+without an accelerator, and never with a wrong one.  Whoever runs an accelerator must replay each
+trace on the tier (`runner/drivers/tier_replay.py`).
 
 A *step* is an action or `@init`.  The spec's `description` is the tier's analysis of its source.
 `refine_order` returns equivalent code of which the order analysis accepts more: for example, the

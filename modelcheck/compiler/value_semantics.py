@@ -112,7 +112,7 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
 
 
 def _without_references(lowered: Typed, context: LoweringContext, graph: CallGraph) -> Checked:
-    """Run stage 2."""
+    """Replace references by their places, and run the general checks (stage 2)."""
     # A context has only one module, so it can cache this for the check of the accelerator.
     if context.resolved_aliases is None:
         context.resolved_aliases = _resolve_aliases(lowered, graph, context.inference)
@@ -122,7 +122,7 @@ def _without_references(lowered: Typed, context: LoweringContext, graph: CallGra
 
 
 def _with_known_orders(checked: Checked, context: LoweringContext) -> Checked:
-    """Run stage 4, which keeps all violations that are not about orders."""
+    """Turn `OrderedDict`s into lists and recheck the orders (stage 4); other violations stay."""
     module, others = checked.module, checked.non_order_violations
     has_association_lists = context.has_ordered_dicts and not others
     if has_association_lists:

@@ -78,7 +78,7 @@ def search_accelerated(
         if engine_options.engine is Engine.NATIVE:  # The user has ruled out a search in Python.
             advice_cutoff = Reason.NOT_ENCODABLE
         elif _should_repeat_for_advice(result, options):
-            repeated = HeldSearch(options)
+            repeated = HeldSearch(options)  # A search in Python needs no closing.
             on_tier = search_on_tier(repeated.options)
             if _supersedes(on_tier, result):
                 repeated.accept()

@@ -259,9 +259,8 @@ class _Walk:
             if self._coverage.has_run(definition, statement):
                 break
             # The engines hoist an action's guards, and evaluate them apart to find its arguments.
-            if mentioned_names(walk(statement)) & _GUARDS and self._graph.has_untaken_action(
-                definition
-            ):
+            guards = mentioned_names(walk(statement)) & _GUARDS
+            if guards and self._graph.has_untaken_action(definition):
                 break
             has_unset_flag = False in self._coverage.flags(definition, statement)
             if has_unset_flag and not self._graph.may_lack_probe(definition, statement):

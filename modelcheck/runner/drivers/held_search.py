@@ -8,7 +8,7 @@ cross-check and the profile. They must not get the states of a search whose resu
         if is_usable(result):
             held.accept()
 
-A search may own processes, so each one is either passed on, for its receiver to close, or closed.
+A sharded search owns processes, so it must be closed, or passed on for its receiver to close.
 
 Tests: `tests/unit/runner/test_held_search.py`.
 """
