@@ -8,9 +8,11 @@ from textwrap import dedent, indent
 
 import pytest
 
+from modelcheck.bounds import first_violation
 from modelcheck.cli.main import run
 from modelcheck.compiler import bound_checks
 from modelcheck.crosscheck.bounds import DeclaredBounds
+from modelcheck.runtime.description import TypeHint
 
 PRELUDE = """\
 from __future__ import annotations
@@ -348,3 +350,30 @@ def test_a_bound_that_depends_on_a_constant_is_not_proved_for_all(
     write_spec(*members, "owner: Node | None = None\n@assume\ndef positive(self): return N > 0")
     code = exit_code(f"prove --for-all {options}")
     assert code in {2, 20, 75} or "bounds are dropped" in capsys.readouterr().out
+
+
+def test_the_violation_in_an_optional_set_does_not_depend_on_its_order() -> None:
+    negative = TypeHint(int, limits=(("lt", 0),))
+    hint = TypeHint(options=(TypeHint(set, arguments=(negative,)), TypeHint(type(None))))
+    for members in ([0, 8], [8, 0]):  # They collide, so the set keeps their order.
+        assert first_violation({*members}, hint, "x", str) == "a member of x is 0, outside ..<0"
+
+
+def test_an_infinite_bound_of_a_parameter_excludes_no_argument(write_spec) -> None:
+    action = step("self.x = n", "n: Annotated[Small, Le(inf)]")
+    claim = "@invariant\ndef small(self): return self.x < 3"
+    write_spec("x: int = 0", action, claim, top="from math import inf")
+    assert exit_code("check") == 12
+
+
+@pytest.mark.parametrize(("limit", "end"), [("lt=5 / 2", 2), ("gt=-0.5", 0)])
+def test_a_fractional_bound_admits_the_nearest_argument(limit, end, write_spec) -> None:
+    # The compiler stops at `rate`, before it can reject the bound (MC207).
+    action = step("self.x = n", f"rate: Literal[0.5], n: Annotated[Small, Interval({limit})]")
+    write_spec("x: int = 1", action, f"@invariant\ndef inner(self): return self.x != {end}")
+    assert exit_code("check") == 12
+
+
+def test_fractional_bounds_are_rounded_inwards() -> None:
+    assert TypeHint(int, limits=(("ge", 0.5), ("le", 2.5))).integer_bounds == (1, 2)
+    assert TypeHint(int, limits=(("ge", -2.5), ("le", -0.5))).integer_bounds == (-2, -1)
