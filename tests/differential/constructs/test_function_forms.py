@@ -346,3 +346,19 @@ def test_a_list_can_replace_a_variable_number_of_arguments():
     body = "self.send(k); self.last = total(*self.log)"
     assert "declare `*items` as `items`" in obstacles(body)[0].help
     assert_agrees(spec_text(body).replace("(*", "("))
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "self.log = [handler(self.renew) for _ in [0, 1]]",
+        "self.peer, self.log[handler(self.forget)] = new, 1",
+    ],
+    ids=["comprehension", "second target"],
+)
+def test_a_selected_method_is_not_compiled_if_its_receiver_may_be_replaced_before_a_call(use):
+    text = spec_text(f"new = Peer(1)\nhandler = {{0: self.peer.ask}}[k * 0]\n{use}")
+    text += "    def renew(self, m):\n        self.peer = Peer(5)\n"
+    ask = "    def ask(self, send):\n        send(0)\n        return self.n\n"
+    with pytest.raises(SpecError, match="is a method, but is used as a value"):
+        lowered(text.replace("    def add(", ask + "    def add("))

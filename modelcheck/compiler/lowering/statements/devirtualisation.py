@@ -123,9 +123,19 @@ def _hoist_selection(statement: ast.stmt, scope: Scope) -> list[ast.stmt]:
 def _check_receivers(methods: list[ast.expr], user_nodes: list[ast.AST]) -> None:
     """Refuse if other code may run before the call reads a receiver such as `self.node` again."""
     receivers = (method.value for method in methods if isinstance(method, ast.Attribute))
-    if any(type(receiver) is not ast.Name for receiver in receivers):
-        for kind in (ast.stmt, ast.Call):  # The only user must be one statement with one call.
-            _expect(sum(isinstance(node, kind) for node in user_nodes) == 1)
+    if all(type(receiver) is ast.Name for receiver in receivers):
+        return
+    calls = of_type(user_nodes, ast.Call)
+    _expect(sum(isinstance(node, ast.stmt) for node in user_nodes) == len(calls) == 1)
+    (call,) = calls
+    # A comprehension repeats all but its first iterable, and one call may replace the receiver of
+    # the next.
+    for node in of_type(user_nodes, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp):
+        _expect(call not in walk(node) or call in walk(node.generators[0].iter))
+    # In `self.node, self.log[handler(m)] = ...`, the first store precedes the call.
+    accesses = of_type(user_nodes, ast.Attribute, ast.Subscript)
+    targets = [node for node in accesses if not isinstance(getattr(node, "ctx", None), ast.Load)]
+    _expect(len(targets) <= 1 or call not in walk(*targets))
 
 
 def _expect(condition: object) -> None:
@@ -304,7 +314,8 @@ def _named_methods(owner: ast.expr, key: ast.expr, scope: Scope) -> _NamedMethod
 def _substituted(block: list[ast.stmt], name: str, function: ast.expr) -> list[ast.stmt]:
     """Return a copy of `block` with `function` for `name`, and without the tests for `None`."""
     if function is _ABSENT:
-        # This stands for the `KeyError` of a dict and for the `AttributeError` of `getattr`.
+        # This stands for the `KeyError` of a dict and for the `AttributeError` of `getattr`.  No
+        # compiled handler sees its class: `try_statements.py` catches neither around a dispatch.
         return [ast.Raise(bound_name(LookupError))]
     # Decide a leading `if handler:` here, since a method cannot be lowered as a condition.
     is_set = isinstance(function, ast.Attribute | ast.Dict)
