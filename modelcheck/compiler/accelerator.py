@@ -44,10 +44,9 @@ from modelcheck.compiler.rewrites import both_orders
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
 from modelcheck.compiler.rewrites.nested_dicts import (
     DictLister,
-    OrderMask,
     can_list_state,
-    masked_types,
 )
+from modelcheck.compiler.rewrites.order_masks import OrderMask, masked_types
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
 from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_plain_dict, keep_insertion_order
 from modelcheck.ir import types as ty

@@ -5,7 +5,7 @@ A compiled dict has no insertion order, but a list of `(key, value)` pairs has.
 container, this pass converts every dict of its type, which is then *listed*.  `pipeline.py` lists
 only `OrderedDict`s; `accelerator.py` also chooses types of plain dicts.
 An *accelerator* is compiled code that must have the same states as the *Python tier*, which runs
-the spec on CPython and stores the insertion order of only some dicts: see `OrderMask`.
+the spec on CPython and stores the insertion order of only some dicts: see `order_masks.py`.
 
     node.hits[k]              node.hits[keys(node.hits).index(k)][1]
     node.hits[k] = 1          node.hits = the pairs, with (k, 1) in the place of k or at the end
@@ -16,7 +16,7 @@ Each function takes two steps.  `_expand` turns its writes to entries into write
 still with the old types.  `_rewrite` then translates types and expressions.  It decides by the type
 of the original node, and gets the translated operands from `visit`.
 
-Invariant: a listed dict has distinct keys, in CPython's insertion order, and `_check_flow` sees to
+Invariant: a listed dict has distinct keys, in CPython's insertion order, and `check_flow` sees to
 it that no value passes between a listed and an unlisted type.  Where the order is not known, the
 pass raises MC186.  An unlisted dict has no order, and the order analysis, which must run on the
 result, reports whatever still needs one.  The alias analysis must have accepted the input, since
@@ -28,15 +28,16 @@ Tests: `tests/differential/engines/test_nested_orders.py`,
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
-from itertools import count
-from typing import Final, NamedTuple, TypeVar, cast
+from typing import TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import key_places, read_place
-from modelcheck.compiler.lowering.core.builders import as_list, bind
+from modelcheck.compiler.lowering.core.builders import as_list
 from modelcheck.compiler.rewrites import association_lists as lists
+from modelcheck.compiler.rewrites.dict_listing import DictListing, bind_items, unknown_order
 from modelcheck.compiler.rewrites.function_map import map_body
+from modelcheck.compiler.rewrites.order_masks import NO_ORDERS, OrderMask, sort_dicts
 from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_fallible_search
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -57,50 +58,13 @@ from modelcheck.ir.traversal import (
 from modelcheck.ir.type_relations import erase_bounds, find_types, nested_types, union_members
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import MapValue, Record, Value, make_tuple_value
-from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.passes.effects import block_effects
 from modelcheck.passes.expr_properties import may_choose, used_local_names
 from modelcheck.passes.fallible_searches import fallible_loops
-from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
 
 _T = TypeVar("_T")
 _Loop = TypeVar("_Loop", st.For, ex.Generator)
-
-
-class OrderMask(NamedTuple):
-    """Which insertion orders the Python tier stores within a value.
-
-    For a dict of dicts, `depths=0b10` keeps the order of the inner ones only.  An accelerator sorts
-    the others after each step (`sort_dicts`), or else one state of the tier would become several.
-    """
-
-    depths: int
-    """Bit 0 is for the value itself, bit 1 for its items or attributes, and so on."""
-    attribute_depths: Callable[[str, str], int]
-    """Given the names of a record class and an attribute: the bits that it has in any place."""
-
-    @property
-    def keeps_order(self) -> bool:
-        return bool(self.depths & 1)
-
-    def of_items(self) -> OrderMask:
-        return self._replace(depths=self.depths >> 1)
-
-    def of_attribute(self, record: str, name: str) -> OrderMask:
-        return self._replace(depths=self.depths >> 1 | self.attribute_depths(record, name))
-
-
-def _no_depths(_record: str, _name: str) -> int:
-    return 0
-
-
-_NO_ORDERS: Final = OrderMask(depths=0, attribute_depths=_no_depths)
-
-
-def _unknown_order(span: Span, what: str, instead: str = "") -> SpecError:
-    """Return the error (MC186) for a dict whose order compiled code cannot keep."""
-    return SpecError(OrderDependentList(what, instead, span=span))
 
 
 class DictLister:
@@ -112,25 +76,23 @@ class DictLister:
         Only an accelerator may pass `is_chosen`.  The result can then have evaluation errors that
         CPython does not have, after which the Python tier takes over.
         """
-        self._is_chosen = is_chosen
+        self._listing = DictListing(is_chosen)
+        self._is_for_accelerator = is_chosen is not None
         self._results: dict[int, tuple[object, object]] = {}
         """Each node and its translation, by `id`.  Keeping the node keeps its `id` from reuse."""
-        self._names = (f"the dict part {number}" for number in count())
-        """Fresh locals, numbered in the order of translation."""
 
     def is_listed(self, type_: Type) -> bool:
-        if not isinstance(type_, ty.MapType) or type_.frozen:
-            return False
-        return type_.is_ordered or (self._is_chosen is not None and self._is_chosen(type_))
+        return self._listing.is_listed(type_)
 
-    def _has_listed(self, type_: Type) -> bool:
-        return any(map(self.is_listed, nested_types(type_)))
+    def sort_dicts(self, value: Expr, mask: OrderMask) -> Expr:
+        """Sort the listed dicts whose order `mask` does not keep.  The result is not translated."""
+        return sort_dicts(value, mask, self._listing)
 
     def visit(self, node: _T) -> _T:
         """Return the translation of a module or any part of one, such as a type.
 
         `node` must have the original types.  Statements must be visited through their function,
-        since only that applies `_check_flow` and `_expand`.
+        since only that applies `check_flow` and `_expand`.
         """
         if id(node) not in self._results:
             self._results[id(node)] = node, self._rewrite(node)
@@ -146,8 +108,7 @@ class DictLister:
             case ty.MapType() if self.is_listed(node):
                 return lists.list_type(self._visit_parts(node))
             case st.Function():
-                for value, target in _flows(node):
-                    self._check_flow(value, target)
+                self._listing.check_flows(node)
                 return self._visit_parts(
                     replace(node, body=expand_statements(node.body, self._expand))
                 )
@@ -157,12 +118,12 @@ class DictLister:
                 return replace(
                     self._visit_parts(node), generators=tuple(map(self._search, clauses))
                 )
-            case ex.Constant() | ex.Literal() if self._has_listed(node.type):
+            case ex.Constant() | ex.Literal() if self._listing.has_listed(node.type):
                 value = self._constant(node.value, node.type, node)
                 return ex.Literal(value, self.visit(node.type), span=node.span)
             # A list is evaluated before the call, and so may raise where a lazy argument does not.
             # Only an accelerator may have such an extra error.
-            case ex.Call() if self._is_chosen is not None:
+            case ex.Call() if self._is_for_accelerator:
                 return _with_ordered_arguments(self._visit_parts(node))
             # A generator expression has an order once the dicts that it iterates over have one.
             case ex.ListComprehension(type=ty.IterableType(ordered=False)):
@@ -178,18 +139,6 @@ class DictLister:
                 )
             case _:
                 return self._operation(node) or self._comparison(node) or self._visit_parts(node)
-
-    def _check_flow(self, value: Expr, target: Type) -> None:
-        """Check that no dict changes its class or representation by being stored or passed."""
-
-        def kinds(type_: Type) -> set[tuple[bool, bool]]:
-            """Return for each dict within a type whether it is an `OrderedDict`, and is listed."""
-            tables = find_types(ty.MapType, type_)
-            return {(table.is_ordered, self.is_listed(table)) for table in tables}
-
-        if value.type is not target and not kinds(value.type) <= kinds(target):
-            what = f"this {ty.show_type(value.type)}, which is used as {ty.show_type(target)}"
-            raise _unknown_order(value.span, what, "declare both with the same class of dict")
 
     def _operation(self, node: object) -> Expr | None:
         """Translate an operation on a listed dict, if this is one."""
@@ -213,7 +162,8 @@ class DictLister:
                 # Each operand is evaluated once, and in order.
                 operands = [self.visit(child) for child in children(node) if is_expr(child)]
                 names = [
-                    ex.Local(next(self._names), value.type, span=key.span) for value in operands
+                    ex.Local(self._listing.fresh_name(), value.type, span=key.span)
+                    for value in operands
                 ]
                 result = _keyed_operation(self._visit_parts(node), *names)
                 for local, operand in reversed([*zip(names, operands, strict=True)]):
@@ -228,23 +178,26 @@ class DictLister:
             return None
         operands = [child for child in children(node) if is_expr(child)]
         tables = [find_types(ty.MapType, operand.type) for operand in operands]
-        if not all(tables) or not any(self._has_listed(operand.type) for operand in operands):
+        if not all(tables) or not any(
+            self._listing.has_listed(operand.type) for operand in operands
+        ):
             return None
         if len({table.is_ordered for table in tables[0] if self.is_listed(table)}) > 1:
-            raise _unknown_order(node.span, "a value with both a dict and an `OrderedDict`")
-        self._check_flow(operands[0], operands[1].type)
-        self._check_flow(operands[1], operands[0].type)
+            raise unknown_order(node.span, "a value with both a dict and an `OrderedDict`")
+        self._listing.check_flow(operands[0], operands[1].type)
+        self._listing.check_flow(operands[1], operands[0].type)
         # Every plain dict is sorted.  An `OrderedDict` is compared in order.
         copies = {
-            id(operand): self.visit(self.sort_dicts(operand, _NO_ORDERS)) for operand in operands
+            id(operand): self.visit(self.sort_dicts(operand, NO_ORDERS)) for operand in operands
         }
         return cast("Expr", map_parts(node, lambda part: copies.get(id(part), part)))
 
     def _search(self, loop: _Loop) -> _Loop:
         """Translate a loop that may stop early, and some of whose iterations may raise.
 
-        Over a plain dict it stays unordered, so that it runs to its end as on the Python tier: see
-        `is_fallible_search`.
+        An example is `any(10 // n > 1 for n in table.values())`, where the order decides whether a
+        zero is reached.  Over a plain dict, the Python tier runs such a loop to its end to see if
+        some element raises.  Compiled code does that only for an unordered loop, so it stays one.
         """
         view = loop.iterable
         if not isinstance(view, VIEWS) or lists.is_ordered_dict(view.operand.type):
@@ -259,7 +212,7 @@ class DictLister:
     def _as_pairs(self, table: Expr) -> Expr:
         """Return the pairs of a dict, listed or not, in insertion order."""
         if not isinstance(table.type, ty.MapType) or table.type.frozen:
-            raise _unknown_order(table.span, f"a {ty.show_type(table.type)}")
+            raise unknown_order(table.span, f"a {ty.show_type(table.type)}")
         span = table.span
         type_ = lists.list_type(self._visit_parts(erase_bounds(table.type)))
         record = cast("ty.RecordType", type_.element)
@@ -281,14 +234,15 @@ class DictLister:
                 return self.visit(table)
             case _:
                 # Iterate over the unlisted dict, and leave the result to the order analysis.
-                return self._as_pairs(self._map_values(table, lambda value: value))
+                return self._as_pairs(self._listing.map_values(table, lambda value: value))
 
     def _constant(self, value: Value, type_: Type, source: ex.Constant | ex.Literal) -> Value:
         """Translate `value`, which is the part of the constant `source` that has `type_`."""
-        if not self._has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
+        if not self._listing.has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
             return value
         # Only a constant of the user's module has CPython's order.  Any other may have been
-        # computed by the interpreter, which sorts dicts.
+        # computed by the interpreter, which sorts dicts.  `as_given` has the keys in the order in
+        # which the value was built.
         is_written = isinstance(source, ex.Constant) and source.given_in is None
         match value, type_:
             case MapValue(), ty.MapType(_, item) if is_written or len(value) <= 1:
@@ -301,7 +255,7 @@ class DictLister:
             case tuple(), ty.ListType(element):
                 return tuple(self._constant(part, element, source) for part in value)
             case _:
-                raise _unknown_order(source.span, f"a constant {ty.show_type(type_)}")
+                raise unknown_order(source.span, f"a constant {ty.show_type(type_)}")
 
     # --- Rewrites that come before the translation, and keep the types.
 
@@ -333,9 +287,9 @@ class DictLister:
             return [statement]
         span, lookup = statement.span, read_place(entry)
         if not isinstance(lookup, ex.Lookup) or may_choose(lookup):
-            raise _unknown_order(span, "this dict", "assign the key to a local first")
+            raise unknown_order(span, "this dict", "assign the key to a local first")
         value, item = (
-            st.LocalPlace(next(self._names), erase_bounds(part.type), span=span)
+            st.LocalPlace(self._listing.fresh_name(), erase_bounds(part.type), span=span)
             for part in (place, entry)
         )
         body: list[st.Stmt] = [
@@ -364,69 +318,22 @@ class DictLister:
         is_items = isinstance(loop.iterable, ex.Items)
         # The failure is not CPython's, so only an accelerator may have it.  The test also needs the
         # value in a variable of its own, which `for pair in table.items()` does not provide.
-        if self._is_chosen is None or loop.unpack != is_items or may_choose(table):
+        if not self._is_for_accelerator or loop.unpack != is_items or may_choose(table):
             what = "a dict whose values the loop may change"
-            raise _unknown_order(span, what, "loop over its keys, and look each value up")
-        names = loop.targets if is_items else (next(self._names), *loop.targets)
-        key, value, clause = _bind_items(table, *names)
+            raise unknown_order(span, what, "loop over its keys, and look each value up")
+        names = loop.targets if is_items else (self._listing.fresh_name(), *loop.targets)
+        key, value, clause = bind_items(table, *names)
         live = ex.Lookup(table, key, value.type, span=span)
-        # The comparison must see the order of inner dicts, which `_comparison` would sort away.
-        # So its translation is entered here, where `visit` will find it.
-        is_stale = ex.Compare(ex.Relation.NE, live, value, span=span)
-        self._results[id(is_stale)] = is_stale, self._visit_parts(is_stale)
+        is_stale = self._differs_with_order(live, value, span)
         test = st.If(is_stale, (st.Fail("a value has changed", span=span),), (), span=span)
         return st.For(names, True, clause.iterable, (test, *loop.body), span=loop.span)
 
-    def _map_values(self, table: Expr, change: Callable[[Expr], Expr]) -> ex.MapComprehension:
-        """Build `{key: change(value) for key, value in table.items()}`, not yet translated."""
-        key, value, clause = _bind_items(table, next(self._names), next(self._names))
-        type_ = cast("ty.MapType", table.type)
-        return ex.MapComprehension(key, change(value), (clause,), type_, span=table.span)
-
-    def sort_dicts(self, value: Expr, mask: OrderMask) -> Expr:
-        """Return `value` with the listed dicts sorted whose order the order mask does not keep.
-
-        Both have the original types.  If nothing is sorted, the result is `value` itself.
-        """
-        type_, span = value.type, value.span
-        tables = masked_types(type_, mask)
-        if not any(self.is_listed(table) and not is_kept for table, is_kept in tables):
-            return value
-        if may_choose(value):
-            raise _unknown_order(span, "a dict that is chosen and compared")
-
-        def inner(part: Expr) -> Expr:
-            return self.sort_dicts(part, mask.of_items())
-
-        match type_:
-            case ty.MapType(key_type, item) if self.is_listed(type_) and not mask.keeps_order:
-                if find_types(ty.ListType, key_type):
-                    raise _unknown_order(span, "a dict whose keys the tier sorts by length")
-                keys = ex.Keys(value, ty.IterableType(key_type, ordered=False), span=span)
-                ascending = ex.Sorted(keys, False, ty.ListType(key_type), span=span)
-                key, clause = bind(next(self._names), ascending)
-                entry = inner(ex.Lookup(value, key, item, span=span))
-                return ex.MapComprehension(key, entry, (clause,), type_, span=span)
-            case ty.MapType():
-                return self._map_values(value, inner)
-            case ty.ListType() | ty.IterableType():
-                element, clause = bind(next(self._names), value)
-                return ex.ListComprehension(inner(element), (clause,), type_, span=span)
-            case ty.RecordType(name, fields):
-                parts = (ex.Attribute(value, *field, span=span) for field in fields)
-                values = tuple(
-                    self.sort_dicts(part, mask.of_attribute(name, part.name)) for part in parts
-                )
-                return ex.MakeRecord(values, type_, span=span)
-            case ty.UnionType(members):
-                result = value
-                for member in filter(self._has_listed, members):
-                    copy = self.sort_dicts(ex.Narrow(value, member, span=span), mask)
-                    test = ex.IsInstance(value, (member,), span=span)
-                    result = ex.Conditional(test, copy, result, type_, span=span)
-                return result
-            case _:
-                raise _unknown_order(span, f"a dict in a {ty.show_type(type_)}")
+    def _differs_with_order(self, left: Expr, right: Expr, span: Span) -> Expr:
+        """Build an untranslated `left != right` that also compares the order of inner dicts."""
+        test = ex.Compare(ex.Relation.NE, left, right, span=span)
+        # `_comparison` would sort those dicts, so record the translation that `visit` is to use.
+        self._results[id(test)] = test, self._visit_parts(test)
+        return test
 
 
 def can_list_state(module: Module, lister: DictLister) -> bool:
@@ -445,29 +352,6 @@ def can_list_state(module: Module, lister: DictLister) -> bool:
     return True
 
 
-def masked_types(type_: Type, mask: OrderMask) -> Iterator[tuple[Type, bool]]:
-    """Yield each type within `type_`, and whether the tier keeps the order of a dict there."""
-    match type_:
-        case ty.MapType(is_ordered=True) | ty.ListType(kind=ty.ListKind.ORDERED_DICT):
-            yield from ((part, True) for part in nested_types(type_))
-            return
-        case ty.UnionType(members):
-            parts = [(member, mask) for member in members]
-        case ty.RecordType(name, fields):
-            parts = [(part, mask.of_attribute(name, label)) for label, part in fields]
-        case ty.MapType(key, value):
-            parts = [(key, mask.of_items()), (value, mask.of_items())]
-        case ty.TupleType(items):
-            parts = [(item, mask.of_items()) for item in items]
-        case ty.ListType(item) | ty.SetType(item) | ty.BagType(item) | ty.IterableType(item):
-            parts = [(item, mask.of_items())]
-        case _:
-            return
-    yield type_, mask.keeps_order
-    for part, inner in parts:
-        yield from masked_types(part, inner)
-
-
 def _with_ordered_arguments(call: ex.Call) -> ex.Call:
     """Pass an ordered view as a list: the helper's parameter was typed before it had an order."""
     callee = call.function
@@ -476,10 +360,11 @@ def _with_ordered_arguments(call: ex.Call) -> ex.Call:
         parameter.name: as_list(argument)
         for parameter, argument in zip(callee.parameters, call.arguments, strict=True)
         if isinstance(parameter.type, ty.IterableType) and has_defined_order(argument)
+        # The pairs of `items()` can only be unpacked by a loop, and are not values in a list.
         if not isinstance(parameter.type.element, ty.TupleType)
         if parameter.name not in block_effects(callee.body).locals
     }
-    if not views or any(map(fallible_loops, walk(*callee.body))):  # see `is_fallible_search`
+    if not views or any(map(fallible_loops, walk(*callee.body))):  # see `DictLister._search`
         return call
 
     def visit(node: Node) -> Node:
@@ -517,17 +402,6 @@ def _keyed_operation(node: Expr, pairs: Expr, key: Expr, *values: Expr) -> Expr:
             return stored_value
 
 
-def _bind_items(table: Expr, *names: str) -> tuple[ex.Local, ex.Local, ex.Generator]:
-    """Return the variables and the clause of `for key, value in table.items()`, given two names."""
-    span, type_ = table.span, cast("ty.MapType", table.type)
-    key, value = (
-        ex.Local(names[0], type_.key, span=span),
-        ex.Local(names[1], type_.value, span=span),
-    )
-    items = ty.IterableType(ty.TupleType((key.type, value.type)), ordered=False)
-    return key, value, ex.Generator(names, True, ex.Items(table, items, span=span), (), span=span)
-
-
 def _has_distinct_keys(table: ex.MapComprehension) -> bool:
     """Return whether the key is the variable of the only loop, over a dict's keys or a sort."""
     match table.key, table.generators:
@@ -538,27 +412,3 @@ def _has_distinct_keys(table: ex.MapComprehension) -> bool:
             return name == target
         case _:
             return False
-
-
-def _flows(function: st.Function) -> Iterator[tuple[Expr, Type]]:
-    """Yield each value that is stored, passed or returned, with the type that receives it."""
-    for node in walk(*function.body):
-        match node:
-            case st.Assign(place, value) | st.CallStmt(value, place) if place is not None:
-                yield value, place.type
-            case st.Return(value) if value is not None and function.result is not None:
-                yield value, function.result
-            case ex.Call(callee, arguments):
-                yield from zip(arguments, (item.type for item in callee.parameters), strict=True)
-            case ex.MakeRecord(values, record):
-                yield from zip(values, dict(record.fields).values(), strict=True)
-            case ex.Merge(left, right):  # With one `OrderedDict`, the result is one too.
-                yield from (
-                    (item, node.type) for item in (left, right) if lists.is_ordered_dict(item.type)
-                )
-            case ex.GetOr(default=value):
-                yield value, node.type
-            case ex.Conditional() | ex.ListLiteral() | ex.MapLiteral() | ex.Concat() | ex.Store():
-                yield from ((part, node.type) for part in children(node) if is_expr(part))
-            case _:
-                pass
