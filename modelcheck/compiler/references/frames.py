@@ -10,10 +10,17 @@ rewrite, which stores a *reference* in the slot: a record of the keys that lead 
     ...                                       ...
     cart = frame.cart                         cart = self.carts[frame.cart.key]
 
-Each class of references stands for one `AccessPath`, which is a place without its keys, such as
-`carts[_]`.  The paths of each slot are found by iterating to a fixpoint.  In the first round, copy
-propagation shows that `at_pay.cart` is stored from `carts[_]`.  The second round loads the slot
-from there, which shows what the step after `pay` stores, and so on until nothing changes.
+A *place* is a variable, or an attribute or item of a place.  Each class of references stands for
+one `AccessPath`, which is a place without its keys, such as `carts[_]`.  The paths of each slot are
+found by iterating to a fixpoint.  In the first round, copy propagation shows that `at_pay.cart` is
+stored from `carts[_]`.  The second round loads the slot from there, which shows what the step after
+`pay` stores, and so on until nothing changes.
+
+In a round, `frame_slots.py` rewrites the loads.  Then each store of an optional `cart` becomes:
+
+    `_prepare_store`          at_pay(None if cart is None else cart)
+    `resolve_references`      at_pay(None if False else self.carts[name])
+    `_store`                  at_pay(ref__carts(name))
 
 A *local* path names an earlier slot of the same frame, and has no keys.  It arises if two locals
 share an object that is in no field: the first slot keeps the object, and the second refers to it.
@@ -28,90 +35,46 @@ Tests: `tests/differential/constructs/test_saved_references.py`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import make_dataclass, replace
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders
-from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.narrowing import non_none_members
+from modelcheck.compiler.references.frame_slots import (
+    KeyedFrames,
+    Slot,
+    SlotLoader,
+    keyed_steps,
+    narrowed,
+)
 from modelcheck.compiler.references.propagation import resolve_references
 from modelcheck.compiler.rewrites.function_map import map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import Typed
-from modelcheck.ir.traversal import expand_statements, rewrite_with_types
-from modelcheck.ir.type_relations import frame_types, is_consistent, make_union, union_members
+from modelcheck.ir.traversal import expand_statements
+from modelcheck.ir.type_relations import frame_types, make_union, union_members
 from modelcheck.ir.values import reference_name, written_name
 from modelcheck.passes.simplify import FALSE, TRUE
-from modelcheck.semantics.saved_references import AccessPath, SavedReference
-
-
-class Slot(NamedTuple):
-    """An attribute of one class of frames."""
-
-    frame: str
-    name: str
-
+from modelcheck.semantics.saved_references import AccessPath
+from modelcheck.source.span import Span
 
 _MAX_ROUNDS: Final = 40
 """A round follows an object across one more `yield`.  After this many, the rewrite gives up."""
-_MARKER: Final = st.Assign(st.LocalPlace("<saving>", ty.BOOL), TRUE, in_place=True)
-"""A dummy mutation, since propagation follows an object only where a mutation comes later.
+_DUMMY_MUTATION: Final = st.Assign(st.LocalPlace("<saving>", ty.BOOL), TRUE, in_place=True)
+"""Propagation follows an object only where a mutation (an `in_place` assignment) comes later.
 
-`_prepare_store` puts it before each store of a frame, and `_store` removes it in the same round.
-It is unrelated to the marks that `without_marks` removes.
+`_prepare_store` puts this before each store of a frame, and `_store` removes it in the same round.
 """
-
-
-def keyed_steps(place: st.Place) -> list[st.KeyPlace]:
-    """Return the prefixes of a place that are items of a list or a dict."""
-    return [
-        step for step in access_paths.key_places(place) if not access_paths.selected_field(step)
-    ]
-
-
-def is_list_item(place: st.KeyPlace) -> bool:
-    return isinstance(access_paths.container_type(place), ty.ListType)
 
 
 def _is_object_type(type_: ty.Type) -> bool:
     """Return whether a type is that of a mutable object, or of an optional one."""
     members = non_none_members(type_)
     return bool(members) and all(map(ty.is_mutable, members))
-
-
-class KeyedFrames(NamedTuple):
-    """Which slots hold references, and what those refer to."""
-
-    paths: dict[Slot, set[AccessPath]]
-    """The paths that each slot with references may hold."""
-    places: dict[AccessPath, st.Place]
-    """A place on each path, with arbitrary keys."""
-    records: dict[AccessPath, ty.RecordType]
-    """The type of the references on each path of any round, in order of discovery."""
-
-    def used_paths(self) -> list[AccessPath]:
-        """Return the paths that some slot holds, in a deterministic order."""
-        used = set[AccessPath]().union(*self.paths.values())
-        return [path for path in self.records if path in used]
-
-    def classes(self) -> Iterator[tuple[str, type]]:
-        """Yield the Python class of each reference, with its name."""
-        for path in self.used_paths():
-            name, keys = self.records[path].name, dict(self.records[path].fields)
-            bases, namespace = (SavedReference,), {"path": path}
-            yield name, make_dataclass(name, keys, bases=bases, namespace=namespace, frozen=True)
-
-    def paths_of(self, slot: Slot) -> list[AccessPath]:
-        """Return the paths that `slot` may hold, in a deterministic order."""
-        return [path for path in self.records if path in self.paths.get(slot, ())]
-
-    def place_in(self, saved: ex.Expr, path: AccessPath) -> st.Place:
-        """Return the place that the value of a slot names, given that it is on `path`."""
-        return _with_keys(self.places[path], saved_keys(saved, self.records[path]), saved)
 
 
 class _Stores(NamedTuple):
@@ -125,9 +88,8 @@ class _Stores(NamedTuple):
 def with_references(module: Typed) -> tuple[Typed, KeyedFrames] | None:
     """Return `module` with references in its frames, and their description; `None` if it gets none.
 
-    The result has a *mark*, an in-place assignment of a place to itself, for each place that it
-    saves.  The caller must run the alias analysis on it, then `without_marks`, and then
-    `validity_checks.with_presumptions`.
+    The result has a `_sharing_mark` for each place that it saves.  The caller must run the alias
+    analysis on it, then `without_marks`, and then `validity_checks.with_presumptions`.
     """
     return _Rewriter(module).run()
 
@@ -151,9 +113,10 @@ class _Rewriter:
     def run(self) -> tuple[Typed, KeyedFrames] | None:
         for _ in range(_MAX_ROUNDS if self._candidates else 0):
             keyed, stores = self._keyed, _Stores(paths={}, owners=set())
-            loading = expand_module(self._with_loads(), self._prepare_store)
-            resolved = resolve_references(loading, by_keys=True)
-            module = expand_module(resolved, partial(self._store, stores))
+            loading = SlotLoader(keyed, self._candidates).rewrite(self._original)
+            prepared = _expand_module(loading, self._prepare_store)
+            resolved = resolve_references(prepared, by_keys=True)
+            module = _expand_module(resolved, partial(self._store, stores))
             if stores.paths != keyed.paths:
                 self._keyed = keyed._replace(paths=stores.paths)
             elif mixed := stores.owners.intersection(stores.paths):
@@ -166,58 +129,6 @@ class _Rewriter:
                 module = Typed(replace(module, named=(*added, *module.named)))
                 return (module, keyed) if keyed.paths else None
         return None
-
-    def _slot_type(self, slot: Slot, old: ty.Type) -> ty.Type:
-        if slot not in self._keyed.paths:
-            return old
-        none = [ty.NONE] if ty.NONE in union_members(old) else []
-        return make_union(
-            [*(self._keyed.records[path] for path in self._keyed.paths_of(slot)), *none]
-        )
-
-    def _with_loads(self) -> Typed:
-        """Return the module with the new types of the frames, and places for reads of slots."""
-        frames = {slot.frame for slot in self._keyed.paths}
-
-        def rule(node: object) -> object:
-            match node:
-                case ty.RecordType(frame, fields) if frame in frames:
-                    fields = tuple(
-                        (name, self._slot_type(Slot(frame, name), old)) for name, old in fields
-                    )
-                    is_mutable = any(is_mutable_inside(type_) for _, type_ in fields)
-                    return replace(node, fields=fields, mutable=is_mutable)
-                case ex.Attribute(frame, name) if slot_read(node) in self._keyed.paths:
-                    return self._load(frame, name)
-                case _:
-                    return node
-
-        return rewrite_with_types(self._original, rule)
-
-    def _load(self, frame: ex.Expr, name: str) -> ex.Expr:
-        """Build the read of a slot's object: a conditional with a branch for each of its paths."""
-        record, span = cast("ty.RecordType", frame.type), frame.span
-        saved = ex.Attribute(frame, name, dict(record.fields)[name], span=span)
-        slot = Slot(record.name, name)
-        if slot not in self._keyed.paths:
-            return saved
-        type_ = self._candidates[slot]
-        result: ex.Expr | None = builders.none(span) if ty.NONE in union_members(type_) else None
-        for path in self._keyed.paths_of(slot):
-            if path.is_local:
-                value = self._load(frame, path.root)
-            else:
-                value = access_paths.read_place(self._keyed.place_in(saved, path))
-            # The place may have a wider union type than the slot.
-            members = (
-                member
-                for member in non_none_members(value.type)
-                if any(is_consistent(member, expected) for expected in non_none_members(type_))
-            )
-            value = narrowed(value, make_union([*members] or non_none_members(value.type)))
-            test = ex.IsInstance(saved, (self._keyed.records[path],), span=span)
-            result = ex.Conditional(test, value, result, type_, span=span) if result else value
-        return cast("ex.Expr", result)
 
     def _stored(self, statement: st.Stmt) -> dict[Slot, ex.Expr]:
         """Return the value of each slot, if `statement` stores a frame that may get references."""
@@ -240,7 +151,7 @@ class _Rewriter:
                 ex.Compare(ex.Relation.EQ, value, none, span=value.span) if is_optional else FALSE
             )
             values[slot] = ex.Conditional(test, none, value, value.type, span=value.span)
-        return [_MARKER, _with_values(statement, values)] if values else [statement]
+        return [_DUMMY_MUTATION, _with_values(statement, values)] if values else [statement]
 
     def _store(self, stores: _Stores, statement: st.Stmt) -> list[st.Stmt]:
         """Return `statement` with references for the objects that it stores, and add to `stores`.
@@ -252,7 +163,9 @@ class _Rewriter:
         result: list[st.Stmt] = []
         owned: dict[str, st.Place] = {}  # the objects that earlier slots of this frame keep
         for slot in filter(self._candidates.__contains__, values):
-            choice = cast("ex.Conditional", values[slot])
+            choice = values[slot]
+            # Propagation folds only Boolean expressions, so at most the test has been decided.
+            assert isinstance(choice, ex.Conditional)  # noqa: S101
             is_always_none = choice.test == TRUE or choice.otherwise.type == ty.NONE
             if is_always_none:
                 values[slot] = choice.then
@@ -270,11 +183,8 @@ class _Rewriter:
                 optional = make_union([reference.type, ty.NONE])
                 values[slot] = replace(choice, otherwise=reference, type=optional)
             if not path.is_local:
-                # The alias analysis objects to sharing only if the object is mutated.  This mark
-                # counts as a mutation, and so makes it check that the object has just one place.
-                value = access_paths.read_place(place)
-                result.append(st.Assign(place, value, in_place=True, span=statement.span))
-        if statement != _MARKER:
+                result.append(_sharing_mark(place, statement.span))
+        if statement != _DUMMY_MUTATION:
             result.append(_with_values(statement, values) if values else statement)
         return result
 
@@ -298,6 +208,7 @@ class _Rewriter:
             root = written_name(path.root) if path.is_local else path.root
             taken = {record.name for record in self._keyed.records.values()}
             name = reference_name((*root.split("."), *path.steps), taken)
+            # With `by_class`, references on two paths differ even if their keys are equal.
             self._keyed.records[path] = ty.RecordType(
                 name, (*fields,), by_class=True, ordered=False
             )
@@ -305,62 +216,44 @@ class _Rewriter:
         return ex.MakeRecord((*keys,), self._keyed.records[path], span=place.span)
 
 
+def _sharing_mark(place: st.Place, span: Span) -> st.Assign:
+    """Build a mutation of the object at `place` that changes nothing.
+
+    The alias analysis objects to sharing only if the object is mutated.  So this makes it check
+    that the object has just one place.
+    """
+    return st.Assign(place, access_paths.read_place(place), in_place=True, span=span)
+
+
+def _is_sharing_mark(statement: st.Stmt) -> bool:
+    """Recognise a mark by its shape.  Any statement of that shape does nothing, and can go too."""
+    if not isinstance(statement, st.Assign):
+        return False
+    return statement.in_place and statement.value == access_paths.read_place(statement.place)
+
+
 def without_marks(module: Typed) -> Typed:
-    """Return `module` without the marks of `with_references`, which assign a place to itself."""
-
-    def is_mark(write: st.Stmt) -> bool:
-        if not isinstance(write, st.Assign):
-            return False
-        return write.in_place and write.value == access_paths.read_place(write.place)
-
-    return expand_module(module, lambda statement: [] if is_mark(statement) else [statement])
+    """Return `module` without the marks of `with_references`."""
+    return _expand_module(
+        module, lambda statement: [] if _is_sharing_mark(statement) else [statement]
+    )
 
 
-def expand_module(module: Typed, expand: Callable[[st.Stmt], Iterable[st.Stmt]]) -> Typed:
+def _expand_module(module: Typed, expand: Callable[[st.Stmt], Iterable[st.Stmt]]) -> Typed:
     """Apply `expand_statements` to every function of a module."""
     return map_functions(
         module, lambda function: replace(function, body=expand_statements(function.body, expand))
     )
 
 
-def slot_read(node: object) -> Slot | None:
-    """Return the class and name of the attribute that `node` reads, if it reads one of a record.
-
-    The record need not be a frame, so look the result up in `KeyedFrames.paths`.
-    """
-    if isinstance(node, ex.Attribute) and isinstance(node.operand.type, ty.RecordType):
-        return Slot(node.operand.type.name, node.name)
-    return None
-
-
-def narrowed(value: ex.Expr, type_: ty.Type) -> ex.Expr:
-    return value if value.type == type_ else ex.Narrow(value, type_, span=value.span)
-
-
-def saved_keys(saved: ex.Expr, record: ty.RecordType) -> list[ex.Expr]:
-    """Return the keys in the value of a slot, given that it is a reference of this type."""
-    return [
-        ex.Attribute(narrowed(saved, record), *field, span=saved.span) for field in record.fields
-    ]
-
-
 def _path_of(place: st.Place, owned: Mapping[str, st.Place]) -> AccessPath | None:
     """Return the path of a place in an ordinary field, or of one `owned` by an earlier slot."""
     root, steps = st.root_place(place), access_paths.steps(place)[1:]
     if isinstance(root, st.FieldPlace) and not frame_types(root.type):
+        # A step of a path is the name of an attribute, or `None` for any key or index.
         return AccessPath(root.name, tuple(map(access_paths.selected_field, steps)))
     same = (name for name, other in owned.items() if access_paths.is_same_place(place, other))
     return next((AccessPath(name, is_local=True) for name in same), None)
-
-
-def _with_keys(place: st.Place, keys: list[ex.Expr], at: ex.Expr) -> st.Place:
-    """Return `place` with the span of `at`, and with `keys` for its `keyed_steps`."""
-    if not isinstance(place, st.KeyPlace):
-        return replace(place, span=at.span)
-    key = place.key
-    if not access_paths.selected_field(place):
-        *keys, key = keys
-    return st.KeyPlace(_with_keys(place.base, keys, at), key, place.type, span=at.span)
 
 
 def _with_values(store: st.Stmt, values: Mapping[Slot, ex.Expr]) -> st.Stmt:

@@ -2,7 +2,7 @@
 
 In CPython, `job = self.jobs[k]` gives one object two names.  In compiled code it makes a copy.  So
 `propagation.py` walks each function with an `Env` of facts, and replaces `job` by its *place*.
-This module has those facts, their transfer functions and the substitution:
+This module has those facts and their transfer functions, and `substitution.py` applies them:
 
     the source                  the result                  the fact about `job` afterwards
     job = self.jobs[k]          job = self.jobs[k]          Reference(self.jobs[k])
@@ -18,7 +18,18 @@ becomes the only owner.  The functions that take `out` append these statements t
 The caller must emit the write itself after them, except that `move` does so for it.
 
 A write that is `in_place`, such as `append`, mutates the object at its place.  Any other write
-*rebinds* the place to another object.
+*rebinds* the place to another object.  Two queries decide what a write does to a fact.
+`may_rebind` is true if the place may hold another object afterwards, and errs towards yes.
+`releases` is true if the write takes the object out of its container, and errs towards no.
+
+A temporary list of objects is `Listed`: its keys are saved, and its *view* rebuilds it from them.
+
+    due = [self.jobs[k] for k in ks]    the view is `[self.jobs[k] for k in keys]`
+    due[0].runs += 1                    becomes `self.jobs[keys[0]].runs += 1`
+    other = due                         refreshes `due` from its view; the list has now *escaped*
+    other.pop()                         may change the escaped list, so the fact is dropped
+
+A statement is substituted, then given to `mark_escapes`, and last to `invalidate` or `move`.
 
 Invariant: a fact is true on every path to its point, under CPython's semantics.  A wrong fact
 redirects a write to another object.  A missing fact is safe: the local stays in the code, and the
@@ -32,23 +43,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import Enum
-from typing import Final, TypeAlias, TypeVar, cast
+from typing import Final, TypeAlias
 
-from modelcheck.compiler.lowering.core import access_paths, builders, effects
+from modelcheck.compiler.lowering.core import access_paths
 from modelcheck.compiler.references import key_lists, selection, variables
 from modelcheck.compiler.references.inlining import Body
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, find_nodes, is_expr, replace_children
-from modelcheck.ir.type_relations import is_assignable, is_consistent, union_members
-from modelcheck.ir.types import BOOL, NONE, Type
-from modelcheck.passes.expr_properties import may_choose, used_local_names
-from modelcheck.passes.simplify import FALSE, TRUE, simplify_root
+from modelcheck.ir.traversal import Node, find_nodes
+from modelcheck.ir.type_relations import is_assignable, is_consistent
+from modelcheck.ir.types import NONE, Type
+from modelcheck.passes.expr_properties import used_local_names
+from modelcheck.passes.simplify import FALSE, TRUE
 from modelcheck.source.frozen import frozen
-
-_N = TypeVar("_N", bound=Node)
 
 
 class Fact(Enum):
@@ -150,38 +159,6 @@ def _invalidate_lists(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     return env
 
 
-def as_view(node: _N, env: Env) -> _N | Expr:
-    """Return the view (see `key_lists.py`) of a `Listed` local; any other node as it is."""
-    fact = env.get(node.name) if isinstance(node, ex.Local) else None
-    return fact.items.view() if isinstance(fact, Listed) else node
-
-
-def _read_lists(node: Node, env: Env) -> Node:
-    """Return `node` with views for its `Listed` operands, if it neither keeps nor changes them."""
-    match node:
-        case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), Listed):
-            if access_paths.as_place(fact.items.element) and not may_choose(index):
-                return fact.items.at(builders.item_at(fact.items.keys, index))
-        case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), Listed):
-            return replace(node, operand=fact.items.keys)
-        case ex.Call(function) if not effects.is_mutable_inside(node.type):
-            if effects.may_mutate(function):
-                return node
-        case (
-            ex.Generator()
-            | ex.Slice()
-            | ex.Convert()
-            | ex.Concat()
-            | ex.Removed()
-            | ex.Reversed()
-            | ex.Compare()
-        ):
-            pass
-        case _:
-            return node
-    return replace_children(node, lambda operand: as_view(operand, env))
-
-
 def read_as(place: st.Place, type_: Type) -> Expr:
     """Build the read of a place, narrowed to `type_` if the place has a wider type."""
     value = access_paths.read_place(place)
@@ -219,7 +196,7 @@ def invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool = 
     del lost[owner.local.name]
     for name, fact in lost.items():
         place = access_paths.rebase(fact.place, owner.place, owner.local)
-        if place is None:
+        if place is None:  # The owner's place is not a prefix of this one.
             out.append(refresh(fact))
         else:  # It refers to the owner's object, or to a part of that.
             kept[name] = replace(fact, place=place)
@@ -264,6 +241,7 @@ def move_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
 
     Call it after emitting the store of the local's object at `home`, as in `self.jobs[k] = job`.
     Unlike `move`, it emits nothing: a list that depends on `local` is forgotten without a refresh.
+    That is safe like any missing fact, since the list's local still has its own assignment.
     """
     after = dict(_invalidate_lists(_rebinding(local), env, []))
     for name, fact in _references(after):
@@ -296,100 +274,3 @@ def join(ends: list[Env | None]) -> Env | None:
         elif any(fact not in {None, *CONSTANTS.values()} for fact in (first, *others)):
             joined[name] = Fact.AMBIGUOUS
     return joined if reached else None
-
-
-def substitute_assignment(write: st.Assign, env: Env) -> st.Assign:
-    place = substitute_target(write.place, env, in_place=write.in_place)
-    return replace(write, place=place, value=substitute(write.value, env))
-
-
-def substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> st.Place:
-    """Return the target of a write, with its locals replaced by their places.
-
-    `job = other` rebinds the local itself, so a whole local is replaced only if `in_place`.
-    """
-    match place:
-        case st.KeyPlace(base, key):
-            base = substitute_target(base, env, in_place=True)
-            place = replace(place, base=base, key=substitute(key, env))
-            if (
-                in_place
-                and isinstance(base, st.LocalPlace)
-                and isinstance(env.get(base.name), Listed)
-            ):
-                item = cast("Expr", _read_lists(access_paths.read_place(place), env))
-                return access_paths.as_place(item) or place
-            return place
-        case st.LocalPlace(name) if in_place and isinstance(fact := env.get(name), Reference):
-            return replace(fact.place, span=place.span)
-        case _:
-            return place
-
-
-def substitute(node: _N, env: Env) -> _N:
-    """Return `node` with locals replaced by their places, and decided tests folded."""
-    if not env:
-        return node
-    # A fact is not applied if a comprehension anywhere in `node` binds one of its names.
-    shadowed = variables.bound_names(node)
-    lists = {
-        fact.local.name: fact
-        for fact in list_facts(env)
-        # Any constant will do as the key, since only the element's other locals matter.
-        if shadowed.isdisjoint(variables.local_names([fact.local, fact.items.at(TRUE)]))
-    }
-
-    def known_type(expr: Expr) -> Type:
-        is_none = isinstance(expr, ex.Local) and env.get(expr.name) is Fact.IS_NONE
-        return NONE if is_none and expr.name not in shadowed else expr.type
-
-    def visit(original: Node) -> Node:
-        result = replace_children(original, visit)
-        if lists:
-            result = _read_lists(result, lists)
-        match result:
-            case ex.Local(name) if isinstance(fact := env.get(name), Reference):
-                if shadowed & {name, *variables.local_names([fact.place])}:
-                    return result
-                return replace(read_as(fact.place, fact.type), span=result.span)
-            case ex.Local(name) if env.get(name) in {Fact.IS_TRUE, Fact.IS_FALSE}:
-                is_true = env[name] is Fact.IS_TRUE
-                return result if name in shadowed else ex.Literal(is_true, BOOL, span=result.span)
-            # The place that has replaced the operand may already have the narrow type.
-            case ex.Narrow(operand, type_) if result is not original and is_assignable(
-                operand.type, type_
-            ):
-                return operand
-            case ex.Compare(ex.Relation.EQ | ex.Relation.NE as op, operand, ex.Literal(None)) if (
-                _tests_local(original)
-            ):
-                type_ = known_type(operand)
-                is_none = type_ == NONE
-                if is_none or NONE not in union_members(type_):
-                    outcome = is_none if op is ex.Relation.EQ else not is_none
-                    return ex.Literal(outcome, BOOL, span=result.span)
-            case ex.IsInstance(operand, options) if _tests_local(original):
-                members = union_members(known_type(operand))
-                matching = [
-                    member
-                    for member in members
-                    if any(is_consistent(member, option) for option in options)
-                ]
-                if len(matching) in {0, len(members)}:
-                    return ex.Literal(bool(matching), BOOL, span=result.span)
-                return replace(result, options=tuple(matching))
-            case _:
-                pass
-        is_condition = result is not original and is_expr(result) and result.type == BOOL
-        return simplify_root(cast("Expr", result)) if is_condition else result
-
-    return cast("_N", visit(node))
-
-
-def _tests_local(test: Node) -> bool:
-    """Return whether a test is about a local, whose evaluation can be dropped.
-
-    Pass the test from before the substitution.  Any other operand, such as `table[k]`, may raise.
-    """
-    operand = test.left if isinstance(test, ex.Compare) else cast("ex.IsInstance", test).operand
-    return isinstance(access_paths.as_place(operand), st.LocalPlace)

@@ -30,7 +30,12 @@ from modelcheck.compiler.references.must_alias import (
     Reference,
     invalidate,
     refresh,
+)
+from modelcheck.compiler.references.substitution import (
+    as_view,
     substitute,
+    substitute_assignment,
+    substitute_target,
 )
 from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import expr as ex
@@ -131,7 +136,7 @@ class _Propagator:
         """Memoise `substitute_assignment`, which each possible expansion needs."""
         _, last_env, result = self._substitutions.get(id(write), (write, None, write))
         if last_env is not env:
-            result = must_alias.substitute_assignment(write, env)
+            result = substitute_assignment(write, env)
             self._substitutions[id(write)] = write, env, result
         return result
 
@@ -181,7 +186,7 @@ class _Propagator:
             case st.Assign():
                 return self._assign(self._substituted(statement, env), statement, env, out)
             case st.CallStmt(call, place):
-                target = place and must_alias.substitute_target(place, env)
+                target = place and substitute_target(place, env)
                 rewritten = replace(statement, call=substitute(call, env), result=target)
                 for write in access_paths.writes([rewritten]):
                     env = invalidate(write, env, out, may_move=False)
@@ -453,7 +458,7 @@ class _KeyPropagator(_Propagator):
     def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
         out: list[Stmt] = []
         iterable = substitute(loop.iterable, env)
-        viewed = must_alias.as_view(iterable, env)
+        viewed = as_view(iterable, env)
         env = must_alias.mark_escapes(viewed, env, out)
         used = [fact for fact in must_alias.list_facts(env) if fact.items.keys in walk(viewed)]
         is_temporary = not isinstance(viewed, ex.MapValues) and not access_paths.as_place(viewed)

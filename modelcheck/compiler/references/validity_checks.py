@@ -35,7 +35,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from modelcheck.compiler.lowering.core import access_paths, builders
-from modelcheck.compiler.references import frames
+from modelcheck.compiler.references import frame_slots
 from modelcheck.compiler.references.inlining import inline_body
 from modelcheck.compiler.references.variables import NameSupply
 from modelcheck.ir import expr as ex
@@ -48,10 +48,10 @@ from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.simplify import disjunction
 
 
-def with_presumptions(module: Typed, keyed: frames.KeyedFrames) -> Typed:
+def with_presumptions(module: Typed, keyed: frame_slots.KeyedFrames) -> Typed:
     """Return `module` with tests in the actions that may rebind a place which a frame names.
 
-    Requires: both arguments come from `frames.with_references`, and the marks have been removed.
+    Requires: both arguments come from `frames.with_references`, and `without_marks` has run.
     No expression may write a field (`writes_in_expressions`), since writes in the test of an `if`
     or the iterable of a loop are not tracked.
     """
@@ -72,7 +72,7 @@ class _Instrumenter:
     just one frame.  In the second case, `lost` uses 0 as the identifier.
     """
 
-    def __init__(self, keyed: frames.KeyedFrames, process: Field, action: st.Function) -> None:
+    def __init__(self, keyed: frame_slots.KeyedFrames, process: Field, action: st.Function) -> None:
         span = action.span
         self.keyed = keyed
         self.action = action
@@ -145,7 +145,7 @@ class _Instrumenter:
         if isinstance(code, st.Assign) and frame_types(code.value.type):
             # A copy of a frame takes its references along.  A constructor saves new ones.
             return not isinstance(code.value, ex.MakeRecord)
-        return any(frames.slot_read(node) in self.keyed.paths for node in nodes)
+        return any(frame_slots.slot_read(node) in self.keyed.paths for node in nodes)
 
     def _update_lost(self, op: ex.SetOp, instances: ex.Expr) -> st.Stmt:
         span = instances.span
@@ -179,6 +179,8 @@ class _Instrumenter:
         yield statement
         if is_direct and writes_process and frame_types(writes[0].place.type):
             # The instance has a new frame, so the references in its old one no longer matter.
+            # Only generated code writes a frame.  Its key is a parameter, so the write has not
+            # changed the key's value.
             place = writes[0].place
             identifier = place.key if isinstance(place, st.KeyPlace) else self.sole_identifier
             renewed = ex.SetLiteral((identifier,), self.lost_type, span=span)
@@ -195,10 +197,10 @@ class _Instrumenter:
         span = write.span
         conditions: list[ex.Expr] = []
         for frame_type in frame_types(self.field.type):
-            frame = frames.narrowed(self.frame, frame_type)
+            frame = frame_slots.narrowed(self.frame, frame_type)
             for name, slot_type in frame_type.fields:
                 saved = ex.Attribute(frame, name, slot_type, span=span)
-                for path in self.keyed.paths_of(frames.Slot(frame_type.name, name)):
+                for path in self.keyed.paths_of(frame_slots.Slot(frame_type.name, name)):
                     # A local path names another slot of the same frame, and no place in a field.
                     if path.is_local or not may_invalidate(write, self.keyed.place_in(saved, path)):
                         continue
@@ -207,7 +209,7 @@ class _Instrumenter:
                     if slot_type != reference_type:  # The slot may hold `None` or another path.
                         tests.append(ex.IsInstance(saved, (reference_type,), span=span))
                     if compares_keys:
-                        tests += _key_tests(write, frames.saved_keys(saved, reference_type))
+                        tests += _key_tests(write, frame_slots.saved_keys(saved, reference_type))
                     conditions.append(builders.conjunction(tests, span))
         return conditions
 
@@ -238,8 +240,8 @@ def _key_tests(write: st.Assign, saved_keys: list[ex.Expr]) -> Iterator[ex.Expr]
 
     It is safe to leave a condition out, since that only makes `lost` larger.
     """
-    steps = frames.keyed_steps(write.place)
-    written = [_WrittenKey(step.key, frames.is_list_item(step)) for step in steps]
+    steps = frame_slots.keyed_steps(write.place)
+    written = [_WrittenKey(step.key, frame_slots.is_list_item(step)) for step in steps]
     match write.value:
         # `del table[key]` and `table.pop(key, None)` assign the whole dict, but affect one entry.
         case ex.Removed(table, key) | ex.Conditional(ex.Membership(), ex.Removed(table, key)) if (
