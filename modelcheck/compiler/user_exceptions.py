@@ -14,6 +14,17 @@ First, `_expose_raises` inlines the helpers that reach a caught `raise`, and mov
 out of its loops.  Then `_with_handlers` moves the code after an `if` that may raise into both of
 its branches, so that a path can simply end with its handler.
 
+An exception is not a value in the IR.  A `raise` saves the attributes that handlers read in locals,
+directly before its `Fail`, and each copy of a handler takes them from there:
+
+    try:
+        raise Busy(delay=2)          raised.delay = 2
+    except Busy as e:         ->     e.delay = raised.delay      # Both names are plain locals.
+        self.wait = e.delay          self.wait = e.delay
+
+A `raise` that moves out of a loop leaves these assignments behind.  A handler that reads `e.delay`
+then fails to lower, and the spec runs on CPython.
+
 Invariant: no caught `raise` remains, and no statement of the `try` or its `else` runs after a
 handler.  A `raise` that cannot be exposed is reported (MC124), since it would otherwise be an
 evaluation error that CPython does not have.  A `Fail` is identified by its span, for which
@@ -26,14 +37,15 @@ Tests: `tests/differential/constructs/test_function_forms.py`.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import count
 from typing import Final
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.context import Block, LoweringError
+from modelcheck.compiler.lowering.core.context import Block, LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.effects import caught_raises
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.statements import control_flow as flow
@@ -68,35 +80,8 @@ def lower_user_try(
     otherwise: Body = ()
     if falls_through:
         otherwise, falls_through = dispatch.lower_block(node.orelse, scope)
-    # For each way out of the statement: what is known about the locals, and whether it is reached.
-    ends = [(flow.save_flow_state(scope), falls_through)]
-
-    def handle(handler: ast.ExceptHandler, raising: Body) -> Body:
-        """Lower a copy of `handler` for the `raise` that ends the block `raising`.
-
-        It overwrites the flow state of `scope`, and appends the handler's exit to `ends`.
-        """
-        # Any part of the body may have run, so keep only the facts that it cannot change.
-        flow.restore_flow_state(scope, before)
-        flow.invalidate_narrowing(node, scope)
-        scope.invalidate_field_narrowing()
-        name = handler.name or ""
-        # An exception is no value in the IR, and this class serves only to word diagnostics.  The
-        # `raise` has saved the attributes that handlers read in locals, just before its `Fail`.
-        scope.exceptions[name] = caught[handler][0]
-        attributes: dict[str, ast.expr] = {}
-        for attribute, local in saved_attributes(raising):
-            scope.declare(local.name, local.type)
-            attributes[attribute] = ast.copy_location(ast.Name(local.name), handler)
-        stores = bind_exception(name, attributes if name else {}, scope)
-        # A bare `raise` repeats the `Fail`, unless the handler may have handlers of its own.
-        has_handlers = bool(of_type(walk(handler), ast.Try, ast.With))
-        scope.reraise = () if has_handlers else raising[-1:]
-        block, is_live = dispatch.lower_block(handler.body, scope)
-        scope.reraise = ()
-        bind_exception(name, {}, scope)  # Python unbinds the name at the end of the handler.
-        ends.append((flow.save_flow_state(scope), is_live))
-        return (*stores, *block)
+    exits = _Exits(node, scope, before)
+    exits.add(is_reachable=falls_through)
 
     handlers: _Handlers = {}
     for handler, classes in caught.items():
@@ -106,37 +91,107 @@ def lower_user_try(
             for span in raises
             if span not in handlers and issubclass(scope.context.raised[span], classes)
         ]
-        handlers |= dict.fromkeys(spans, partial(handle, handler))
+        lower_copy = partial(exits.lower_handler, handler, classes[0])
+        handlers |= dict.fromkeys(spans, lower_copy)
         if not (spans or handler.name):
             # The handler never runs, and its code is dropped.  But if it suspends a process, only
             # lowering it infers the types of the locals that are saved there.
-            handle(handler, (st.Fail(""),))
-    # This calls `handle` for each path that raises, so `ends` is complete only afterwards.
+            lower_copy((st.Fail(""),))
     body = _with_handlers(body, handlers, otherwise, splits=count())
-    flow.restore_flow_state(scope, flow.merge_flow_states(ends, before))
-    return body, any(is_live for _, is_live in ends)
+    return body, exits.join()
+
+
+class _Exits:
+    """The paths out of a `try`: one through its `else`, and one through each copy of a handler.
+
+    A *flow state* is what a scope knows at one point: which locals are assigned, and which types
+    are narrowed.  Each handler overwrites that of the scope, and `join` sets the final one.
+    """
+
+    def __init__(self, node: ast.Try, scope: Scope, before: flow.FlowState) -> None:
+        self._node = node
+        self._scope = scope
+        self._before = before
+        self._ends: list[tuple[flow.FlowState, bool]] = []
+
+    def add(self, *, is_reachable: bool) -> None:
+        """Record the scope's current flow state as the end of a path."""
+        self._ends.append((flow.save_flow_state(self._scope), is_reachable))
+
+    def lower_handler(self, handler: ast.ExceptHandler, cls: type, raising: Body) -> Body:
+        """Lower a copy of `handler` for the `raise` that ends `raising`, and add its path."""
+        scope = self._scope
+        # Any part of the body may have run, so keep only the facts that it cannot change.
+        flow.restore_flow_state(scope, self._before)
+        flow.invalidate_narrowing(self._node, scope)
+        scope.invalidate_field_narrowing()
+        with _bound_exception(handler, cls, raising, scope) as stores:
+            block, falls_through = dispatch.lower_block(handler.body, scope)
+        self.add(is_reachable=falls_through)
+        return (*stores, *block)
+
+    def join(self) -> bool:
+        """Give the scope what holds after every path; return whether one falls through."""
+        flow.restore_flow_state(self._scope, flow.merge_flow_states(self._ends, self._before))
+        return any(is_reachable for _, is_reachable in self._ends)
+
+
+@contextmanager
+def _bound_exception(
+    handler: ast.ExceptHandler, cls: type, raising: Body, scope: Scope
+) -> Generator[Body]:
+    """Give `e.attribute` and a bare `raise` their meaning while the body of `handler` is lowered.
+
+    Yield the assignments such as `e.delay = raised.delay`, which must run before that body.
+    """
+    name = handler.name or ""
+    # The class only words diagnostics.  The entry stays, so that a later use of the name gets one.
+    scope.exceptions[name] = cls
+    attributes: dict[str, ast.expr] = {}
+    for attribute, local in saved_attributes(raising):
+        scope.declare(local.name, local.type)
+        attributes[attribute] = ast.copy_location(ast.Name(local.name), handler)
+    stores = bind_exception(name, attributes if name else {}, scope)
+    # A bare `raise` repeats the `Fail`.  It is refused if the handler may have handlers of its own,
+    # so there is never an outer value of `reraise` to restore.
+    has_handlers = bool(of_type(walk(handler), ast.Try, ast.With))
+    scope.reraise = () if has_handlers else raising[-1:]
+    try:
+        yield stores
+    finally:
+        scope.reraise = ()
+        bind_exception(name, {}, scope)  # Python unbinds the name at the end of the handler.
+
+
+@contextmanager
+def _catching(classes: tuple[type, ...], context: LoweringContext) -> Generator[None]:
+    """Lower the code of the block, and the helpers that it calls, with `classes` as caught.
+
+    A caught `raise` saves its attributes, and a call that may reach one gets a statement of its
+    own.  The helpers in the cache `context.functions` have neither, so they are lowered again.
+    """
+    outer_classes, cached_helpers = context.caught, context.functions
+    context.functions = {}
+    context.caught = (*outer_classes, *classes)
+    try:
+        yield
+    finally:
+        context.caught = outer_classes
+        # Where a helper now has two lowerings, later calls get the one from before the `try`.
+        context.functions = context.functions | cached_helpers
 
 
 def _lower_try_body(
     node: ast.Try, classes: tuple[type, ...], scope: Scope
 ) -> tuple[Block, dict[Span, st.Fail]]:
     """Return the body with its `raise`s exposed, and those that this or an outer `try` catches."""
-    context = scope.context
-    outer_classes, cached_helpers = context.caught, context.functions
-    # Helpers are lowered again, with each call that may raise in a statement of its own.
-    context.functions = {}
-    context.caught = (*outer_classes, *classes)
-    try:
+    with _catching(classes, scope.context):
         body, falls_through = dispatch.lower_block(node.body, scope)
         # A `NameSupply` avoids the names of a function, so declare the locals in a dummy one.
         parameters = (st.Parameter(name, BOOL) for name in {*scope.locals, *scope.local_names})
         names = NameSupply(st.Function("", tuple(parameters), body, None))
         body = _expose_raises(body, names, scope)
-        return (body, falls_through), caught_raises(context, *body)
-    finally:
-        context.caught = outer_classes
-        # Where a helper now has two lowerings, later calls get the one from before the `try`.
-        context.functions = context.functions | cached_helpers
+        return (body, falls_through), caught_raises(scope.context, *body)
 
 
 def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
