@@ -13,7 +13,9 @@ would have assigned is *poisoned*: code that reads it fails without a diagnostic
 
 Invariant: this IR is discarded, and only notes come of it, so it cannot affect a verdict.  The risk
 is a spurious note, since types are missing.  So `find_limits` keeps only the limits of constructs
-themselves, on lines that use no value of unknown type.
+themselves, on lines that use no value of unknown type.  Recovery need not be complete: it skips
+the items of a `with`, the guards of a `match` and the blocks of a `try`, whose limits the user sees
+after fixing the first one.
 
 Tests: `tests/unit/compiler/test_attempts.py`, `tests/differential/constructs/test_small_forms.py`.
 """

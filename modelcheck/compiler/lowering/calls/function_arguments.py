@@ -11,11 +11,19 @@ which the function stands in the place of its parameter:
 The locals that a function captures, here `n`, become keyword parameters, and `spec_1` names the
 caller's `self`.  A method of an object captures that object: `node.ping(outbox.append)` passes
 `outbox`, and the copy calls `send.append`.  A generator is a helper that calls its consumer at each
-`yield` (see `statements/generator_loops.py`), so their effects interleave as in CPython.
+`yield` (see `statements/generator_loops.py`), so their effects interleave as in CPython:
+
+    def replies(self):                        def replies(self, *, consumer_1):
+        yield Ack()                     ->        m_1 = Ack()
+                                                  spec_1.post(m_1)
+    for m in node.replies(): self.post(m)     node.replies(consumer_1=None)
+
+`_ClosureConverter` rewrites the call and the signature, and then `_Substituter` rewrites the body.
 
 Invariant: every name in a moved function means in the helper what it meant at the call.  Its locals
 get fresh names.  Its globals cannot be renamed, so the call is refused if the helper is in another
-module, or has a local that would hide one of them.
+module, or has a local that would hide one of them.  The defaults of a lambda are not captured,
+because lowering refuses every call of a lambda that has one.
 
 Tests: `tests/differential/constructs/test_function_forms.py`.
 """
@@ -26,7 +34,7 @@ import ast
 from copy import copy, deepcopy
 from itertools import chain, count
 from types import BuiltinFunctionType, FunctionType
-from typing import Final, NoReturn
+from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import LoweringError
@@ -66,59 +74,96 @@ class LoopBody(ast.expr):
     body: list[ast.stmt]
 
 
-class Specialiser(ast.NodeTransformer):
-    """Rewrites copies of a helper and of a call of it.
+class Specialisation(NamedTuple):
+    """The copies of a helper and of a call, which no longer pass a function."""
 
-    Call `specialise` once.  The results are then in `definition` and `call`, unless `functions` is
-    empty, which means that no argument was a function.  The caller, `helper_calls._pass_functions`,
-    has ruled out recursion, a helper of another component, and calls that read the state through
-    `old`.  So `self` means the same state in the helper as at the call.
+    definition: ast.FunctionDef
+    call: ast.Call
+    spec_name: str
+    """The copy's name for the caller's `self`."""
+    outdated_annotations: list[str]
+    """The parameters that were functions, and "return" for a generator."""
+
+
+def specialise(
+    definition: ast.FunctionDef,
+    call: ast.Call,
+    scope: Scope,
+    spec_name: str | None,
+    *,
+    is_method: bool,
+    is_same_module: bool,
+) -> Specialisation | None:
+    """Substitute each function that `call` passes; return `None` if it passes none.
+
+    `scope` is the caller's, and `spec_name` is the helper's name for the caller's `self`, if any.
+    Requires: the helper is not recursive, belongs to the caller's component, and is not called
+    through `old`.  So `self` means the same state in the helper as at the call.
+    Raises: `LoweringError` if a function cannot move into the helper.
+    """
+    converter = _ClosureConverter(definition, call, scope, spec_name)
+    return converter.run(is_method=is_method, is_same_module=is_same_module)
+
+
+class _NameSupply:
+    """Makes names that occur nowhere in a helper or its call, whether bound or free."""
+
+    def __init__(self, definition: ast.FunctionDef, call: ast.Call) -> None:
+        self._taken = {*all_names(definition, call), *bound_names(walk(definition))}
+
+    def fresh(self, hint: str) -> str:
+        name = next(name for n in count(1) if (name := f"{hint}_{n}") not in self._taken)
+        self._taken.add(name)
+        return name
+
+
+class _ClosureConverter:
+    """Replaces each function in a copy of a call by the values that the function captures.
+
+    To classify an argument, it may lower it and discard the IR.  That emits no statement: lowering
+    raises `NeedsStatement` for an expression with an effect.
     """
 
     def __init__(
         self, definition: ast.FunctionDef, call: ast.Call, scope: Scope, spec_name: str | None
     ) -> None:
-        """`spec_name` is the helper's name for the caller's `self`, if it has one."""
         self.definition = deepcopy(definition)
         self.scope = scope
-        """The caller's scope."""
         self.call = located(ast.Call(call.func, [*call.args], [*map(copy, call.keywords)]), call)
-        self.taken = {*all_names(definition, call), *bound_names(walk(definition))}
-        """The names that `_fresh` must avoid."""
-        self.spec_name = spec_name or self._fresh("spec")
-        self.consumer: ast.Name | None = None
-        """For a generator, the added parameter that each `yield` calls."""
+        self.names = _NameSupply(definition, call)
+        self.spec_name = spec_name or self.names.fresh("spec")
         self.functions: dict[str, ast.expr] = {}
         """For each parameter that is given a function, the expression that replaces it."""
 
-    def specialise(self, *, is_method: bool, is_same_module: bool) -> None:
-        """Substitute each function argument.  Raises: `LoweringError` if one cannot move."""
+    def run(self, *, is_method: bool, is_same_module: bool) -> Specialisation | None:
         signature, call = self.definition.args, self.call
         positional = [*signature.posonlyargs, *signature.args]
         if is_method:
             positional = positional[1:]
         for index, parameter in enumerate(positional[: len(call.args)]):
             call.args[index] = self._convert(parameter.arg, call.args[index], is_same_module)
+        consumer = None
         for keyword in call.keywords.copy():  # `_capture` appends more.
             if keyword.arg == CONSUMER:
                 keyword.arg = self._add_parameter("consumer")
-                self.consumer = ast.Name(keyword.arg, ast.Load())
+                consumer = ast.Name(keyword.arg, ast.Load())
             keyword.value = self._convert(str(keyword.arg), keyword.value, is_same_module)
+        if not self.functions:
+            return None
         block = ast.Module(self.definition.body, [])
         if rebound := self.functions.keys() & bound_names(walk(block)):
             self._refuse(f"do not assign to its parameter `{min(rebound)}`")
-        self.definition.body = self.visit(block).body
+        self.definition.body = _Substituter(self.functions, consumer, self.names).visit(block).body
+        outdated = [*self.functions, "return"] if consumer else [*self.functions]
+        return Specialisation(self.definition, call, self.spec_name, outdated)
 
     def _convert(self, parameter: str, argument: ast.expr, is_same_module: bool) -> ast.expr:
-        """Record the function that `argument` is, if any; return what to pass in its place."""
-        scope = self.scope
-        obj = lookup_qualified(argument, scope)
-        is_global = type(obj) in {FunctionType, BuiltinFunctionType} or (
-            isinstance(argument, ast.Name) and isinstance(obj, type) and not is_sort_or_enum(obj)
-        )
-        if scope.is_bound_helper(argument):  # `self.post` names no global, so it can move anywhere.
-            pass
-        elif (
+        """Return what to pass in the place of `argument`, which is itself for a plain value."""
+        is_global = _is_global_function(argument, self.scope)
+        if self.scope.is_bound_helper(argument):
+            # `self.post` names no global, so it can move to any module.
+            return self._move_function(parameter, argument)
+        if (
             is_global
             or isinstance(argument, ast.Lambda | LoopBody)
             or self._is_consumed_at_once(parameter, argument)
@@ -128,15 +173,20 @@ class Specialiser(ast.NodeTransformer):
                     "it is in another file: pass it only bound methods, and make it return a list "
                     "if it yields"
                 )
-        elif isinstance(argument, ast.Attribute) and _is_method_of_value(argument, scope):
-            receiver = ast.Name(parameter, ast.Load())
-            self.functions[parameter] = ast.Attribute(receiver, argument.attr, ast.Load())
-            return argument.value
-        else:
-            return argument
-        self.functions[parameter] = self._capture(argument)
+            return self._move_function(parameter, argument)
+        if isinstance(argument, ast.Attribute) and _is_method_of_value(argument, self.scope):
+            return self._pass_receiver(parameter, argument)
+        return argument
+
+    def _move_function(self, parameter: str, function: ast.expr) -> ast.expr:
+        self.functions[parameter] = self._capture(function)
         # The parameter is now unused.  It stays so that the other arguments keep their positions.
-        return located(ast.Constant(None), argument)
+        return located(ast.Constant(None), function)
+
+    def _pass_receiver(self, parameter: str, method: ast.Attribute) -> ast.expr:
+        receiver = ast.Name(parameter, ast.Load())
+        self.functions[parameter] = ast.Attribute(receiver, method.attr, ast.Load())
+        return method.value
 
     def _is_consumed_at_once(self, parameter: str, argument: ast.expr) -> bool:
         """Return whether `argument` calls a generator, and nothing runs before its only use.
@@ -163,8 +213,10 @@ class Specialiser(ast.NodeTransformer):
     def _capture(self, function: ast.expr) -> ast.expr:
         """Pass the caller's locals that `function` reads; return it in the helper's names."""
         scope = self.scope
+        # `names_in` leaves out the variables of comprehensions, but not those of the function.
         free = names_in(function) - _own_names(function)
         renaming = {scope.self_name: self.spec_name} if scope.self_name else {}
+        # `locals` has those declared so far, and `local_names` those assigned anywhere in the body.
         for name in sorted(free & {*scope.locals, *scope.local_names}):
             renaming[name] = self._add_parameter(name)
             keyword = ast.keyword(renaming[name], ast.Name(name, ast.Load()))
@@ -173,7 +225,30 @@ class Specialiser(ast.NodeTransformer):
         used_globals = free - renaming.keys()
         if hidden := used_globals & {*helper_locals, "super"}:
             self._refuse(f"`{min(hidden)}` has another meaning in it: use another name")
+        # The copy has the new names in nested scopes too, binders included, so shadowing is kept.
         return renamed(function, renaming)
+
+    def _add_parameter(self, hint: str) -> str:
+        name = self.names.fresh(hint)
+        self.definition.args.kwonlyargs.append(located(ast.arg(name), self.definition))
+        self.definition.args.kw_defaults.append(None)
+        return name
+
+    def _refuse(self, hint: str) -> NoReturn:
+        name, span = ast.unparse(self.call.func), self.scope.span(self.call)
+        raise LoweringError(UnsupportedCall(name, hint, span=span))
+
+
+class _Substituter(ast.NodeTransformer):
+    """Rewrites the body of the helper's copy, in place."""
+
+    def __init__(
+        self, functions: dict[str, ast.expr], consumer: ast.Name | None, names: _NameSupply
+    ) -> None:
+        self.functions = functions
+        self.consumer = consumer
+        """For a generator, the added parameter that each `yield` calls."""
+        self.names = names
 
     def visit_Name(self, node: ast.Name) -> ast.expr:
         """Replace a parameter by its function."""
@@ -192,7 +267,7 @@ class Specialiser(ast.NodeTransformer):
         """Turn a `yield` into a call of the consumer, and inline a call that is a statement."""
         match node.value:
             case ast.YieldFrom(items) if self.consumer:
-                item = self._fresh("item")
+                item = self.names.fresh("item")
                 body = ast.Expr(ast.Yield(ast.Name(item, ast.Load())))
                 loop = ast.For(ast.Name(item, ast.Store()), items, [body], [])
                 return self.visit(located(loop, node))
@@ -207,28 +282,13 @@ class Specialiser(ast.NodeTransformer):
         """Expand `(lambda m: ...)(value)` or the call of a `LoopBody`; keep any other statement."""
         match node:
             case ast.Expr(ast.Call(ast.Lambda() | LoopBody() as function, values, [])):
-                fresh = {name: self._fresh(name) for name in sorted(_own_names(function))}
+                fresh = {name: self.names.fresh(name) for name in sorted(_own_names(function))}
                 inlined = _inline(renamed(function, fresh), values)
                 parts = (self._inline_calls(located(statement, node)) for statement in inlined)
                 # If `_inline` has declined, the call stays, and is lowered as an expression.
                 return [*chain.from_iterable(parts)] or [node]
             case _:
                 return [node]
-
-    def _add_parameter(self, hint: str) -> str:
-        name = self._fresh(hint)
-        self.definition.args.kwonlyargs.append(located(ast.arg(name), self.definition))
-        self.definition.args.kw_defaults.append(None)
-        return name
-
-    def _fresh(self, hint: str) -> str:
-        name = next(name for n in count(1) if (name := f"{hint}_{n}") not in self.taken)
-        self.taken.add(name)
-        return name
-
-    def _refuse(self, hint: str) -> NoReturn:
-        name, span = ast.unparse(self.call.func), self.scope.span(self.call)
-        raise LoweringError(UnsupportedCall(name, hint, span=span))
 
 
 def _inline(function: ast.expr, values: list[ast.expr]) -> list[ast.stmt]:
@@ -253,10 +313,17 @@ def _inline(function: ast.expr, values: list[ast.expr]) -> list[ast.stmt]:
 
 
 def _own_names(function: ast.expr) -> set[str]:
-    """Return the parameters and locals of a lambda or a `LoopBody`."""
+    """Return the parameters and locals of a lambda or a `LoopBody`, outside its nested scopes."""
     if isinstance(function, ast.Lambda):
         return {*bound_names(walk(function.args)), *block_locals([function.body])}
     return set(block_locals([function]))
+
+
+def _is_global_function(node: ast.expr, scope: Scope) -> bool:
+    """Return whether `node` names a function, or a class that is passed as its constructor."""
+    obj = lookup_qualified(node, scope)
+    is_class = isinstance(node, ast.Name) and isinstance(obj, type) and not is_sort_or_enum(obj)
+    return is_class or type(obj) in {FunctionType, BuiltinFunctionType}
 
 
 def _is_method_of_value(node: ast.Attribute, scope: Scope) -> bool:

@@ -268,7 +268,7 @@ def lower_helper_call(helper: Helper, node: ast.Call, scope: Scope) -> Call:
 
 def _pass_functions(helper: Helper, node: ast.Call, scope: Scope) -> tuple[Helper, ast.Call] | None:
     """Specialise a helper and its call for the arguments that are functions, if there are any."""
-    from modelcheck.compiler.lowering.calls.function_arguments import Specialiser  # start-up time
+    from modelcheck.compiler.lowering.calls.function_arguments import specialise  # start-up time
 
     original, context = helper.function, scope.context
     is_recursive = any(call.endswith(f".{original.__qualname__}") for call in scope.call_stack)
@@ -285,13 +285,14 @@ def _pass_functions(helper: Helper, node: ast.Call, scope: Scope) -> tuple[Helpe
     unit, definition = find_definition(original, context, scope.span(node), ast.unparse(node.func))
     is_method, parameters = helper.owner is not None, with_plain_parameters(definition).args.args
     own = parameters[0].arg if parameters and is_method and helper.receiver is None else None
-    result = Specialiser(definition, node, scope, own)
-    result.specialise(is_method=is_method, is_same_module=unit.tree is scope.unit.tree)
-    if not result.functions:
+    is_same_module = unit.tree is scope.unit.tree
+    result = specialise(
+        definition, node, scope, own, is_method=is_method, is_same_module=is_same_module
+    )
+    if result is None:
         return None
     context.inference.note_new_form()
-    inferred = [*result.functions, *(["return"] if result.consumer else [])]
-    function = copy_function(original, result.definition, inferred, context)
+    function = copy_function(original, result.definition, result.outdated_annotations, context)
     # The facts about a function's locals are kept under its name, which must tell copies apart.
     text = ast.dump(result.definition, include_attributes=True)
     function.__qualname__ = f"{text}.{original.__qualname__}"

@@ -14,14 +14,20 @@ locals, which may refer to an object of the state or of an argument:
         node.term += 1           # ... so `may_mutate` is true,
         return node              # and so is `may_return_alias`.
 
-The analysis is flow-insensitive, and errs towards "yes": a mutation inside an expression would be
-lost.  A new list of borrowed objects, such as `[node]`, is tracked only in a function with
-`follows_lists`.  `calls/functions.py` sets that flag unless it would change an answer in a spec
-that is lowered without `Fallback.OBJECTS`.  The answers shape the IR, and saved searches and proofs
-recognise a spec by a hash of its IR, so a changed answer invalidates them.
+The analysis is flow-insensitive.  It follows a borrowed object through these expressions:
 
-An object that is put into a local container by `append` is not tracked here.  The alias check
-refuses to compile a mutation through such a container (MC180).
+    a field, local, attribute, item, `get`, conditional or call     `_is_borrowed`
+    also a new list, such as `[node]` or `nodes[1:]`                `_is_or_lists_borrowed`
+    a new record or dict, or a local list after `append(node)`      not followed
+
+An object that it does not follow is left to the alias analysis, which runs on the finished IR and
+refuses to compile a mutation of a shared object (MC180).  A tuple cannot hold a mutable object.
+
+The answers shape the IR, and saved searches and proofs recognise a spec by a hash of its IR.  So a
+spec that compiles must keep its answers, which `tests/unit/compiler/test_attempts.py` and
+`tests/golden/` check on samples.  That is why the second row applies only to a function with
+`follows_lists`.  Lowering sets that flag where it changes no answer, and throughout a spec that
+needs the more precise of its modes (`Fallback.OBJECTS`).  Add a new form to the second row.
 
 Tests: `tests/differential/constructs/test_references.py` and `test_helper_forms.py` beside it.
 """
@@ -166,10 +172,10 @@ def may_return_alias(function: st.Function) -> bool:
     """Return whether a helper may return a mutable object of the state or of its arguments."""
     if function.result is None or not is_mutable_inside(function.result):
         return False
-    # A helper that may return an alias is inlined.  For a recursive one, that would hide from the
-    # alias analysis that CPython may recurse deeper than the IR, so lists are not followed.
+    # The IR unrolls recursion to a fixed depth, and the alias analysis must see the call to allow
+    # for deeper ones.  A "yes" would inline the call, so it is avoided for a recursive helper.
     follows_lists = function.follows_lists and not may_recurse(function)
-    borrows = _holds_borrowed if follows_lists else _is_borrowed
+    borrows = _is_or_lists_borrowed if follows_lists else _is_borrowed
     borrowed = _borrowed_locals(function, borrows)
     return any(borrows(result, borrowed) for result in return_values(function))
 
@@ -177,7 +183,7 @@ def may_return_alias(function: st.Function) -> bool:
 def _borrowed_locals(function: st.Function, borrows: Callable[[Expr, set[str]], bool]) -> set[str]:
     """Return the locals that may refer to an object of the state or of an argument.
 
-    `borrows` is `_is_borrowed` or `_holds_borrowed`, and decides that for one assigned value.
+    `borrows` is `_is_borrowed` or `_is_or_lists_borrowed`, and decides that for one assigned value.
     """
     borrowed = set(function.parameter_names)
     nodes = [*walk_statements(function.body)]
@@ -213,21 +219,21 @@ def _is_borrowed(value: Expr, borrowed: set[str]) -> bool:
             return isinstance(value, ex.FieldRead | ex.Local) and _reads_borrowed(value, borrowed)
 
 
-def _holds_borrowed(value: Expr, borrowed: set[str]) -> bool:
+def _is_or_lists_borrowed(value: Expr, borrowed: set[str]) -> bool:
     """Like `_is_borrowed`, but also true of a new list of borrowed objects, and of its items."""
     match value:
         case _ if not is_mutable_inside(value.type):
             return False
         case ex.ListComprehension(element, generators):
             for generator in generators:
-                if _holds_borrowed(generator.iterable, borrowed):
+                if _is_or_lists_borrowed(generator.iterable, borrowed):
                     borrowed = borrowed.union(generator.targets)
-            return _holds_borrowed(element, borrowed)
+            return _is_or_lists_borrowed(element, borrowed)
         case ex.Call() | ex.FieldRead() | ex.Local():
             return _is_borrowed(value, borrowed)
         case _ if holds_objects(value.type) or isinstance(value, ex.Index | ex.Attribute):
             return any(
-                is_expr(operand) and _holds_borrowed(operand, borrowed)
+                is_expr(operand) and _is_or_lists_borrowed(operand, borrowed)
                 for operand in children(value)
             )
         case _:
@@ -242,7 +248,7 @@ def _reads_borrowed(value: Expr, borrowed: set[str]) -> bool:
 def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
     """Return `may_mutate`, or with `count_guards`, `has_effect`.  A guard is a `require`."""
     mutated: set[str] = set()  # the locals whose object changes
-    mutated_objects: set[str] = set()  # those of them that do more than gain or lose list items
+    deeply_mutated: set[str] = set()  # the same, except lists that only gain or lose objects
     for node in walk_statements(function.body):
         match node:
             case st.Assign(place=place, in_place=in_place):
@@ -257,7 +263,7 @@ def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
                     continue
                 mutated.add(root.name)
                 if isinstance(changed, st.KeyPlace) or not holds_objects(changed.type):
-                    mutated_objects.add(root.name)
+                    deeply_mutated.add(root.name)
             case st.Require() if count_guards:
                 return True
             # Any call that has a statement of its own counts as a possible guard.
@@ -268,6 +274,9 @@ def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
     if not mutated:
         return False
     # After `picked = [self.node]`, `picked[0].term = 1` is an effect, but `picked.pop()` is none.
-    if function.follows_lists and mutated_objects & _borrowed_locals(function, _holds_borrowed):
+    # So a list of borrowed objects counts only if the mutation goes deeper than the list itself.
+    if function.follows_lists and deeply_mutated & _borrowed_locals(
+        function, _is_or_lists_borrowed
+    ):
         return True
     return bool(mutated & _borrowed_locals(function, _is_borrowed))

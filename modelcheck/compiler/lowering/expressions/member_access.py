@@ -217,7 +217,7 @@ def _may_take_callback(callee: ast.expr, scope: Scope) -> bool:
 def _written_text(node: ast.Attribute) -> str:
     """Return `node` as the user wrote it.
 
-    For `Sender(network.post)`, `function_arguments.Specialiser` replaces the parameter `send` by
+    For `Sender(network.post)`, `function_arguments.specialise` replaces the parameter `send` by
     `send.post`, which a diagnostic must still call `send`.
     """
     return getattr(node, "written_as", ast.unparse(node))

@@ -19,7 +19,7 @@ from modelcheck.compiler.lowering.core.type_errors import format_type, missing_a
 from modelcheck.compiler.lowering.core.unions import narrow_checked, split_union
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
-from modelcheck.compiler.lowering.resolution.record_classes import find_default_factory
+from modelcheck.compiler.lowering.resolution.source_lookup import find_default_factory
 from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
 from modelcheck.ir.type_relations import (
     erase_bounds,

@@ -18,7 +18,7 @@ from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.resolution.constants import to_nested_constant
-from modelcheck.compiler.lowering.resolution.record_classes import has_custom_display
+from modelcheck.compiler.lowering.resolution.record_classes import own_display_method
 from modelcheck.ir import type_relations
 from modelcheck.ir import types as ty
 from modelcheck.ir.bit_width import cardinality
@@ -305,7 +305,7 @@ def _to_object(value: Value, scope: Scope, span: Span) -> object:
     if not isinstance(value, Atom):
         return value
     cls: Any = scope.context.classes[value.type_name]
-    if has_custom_display(cls):
+    if own_display_method(cls):
         note_folded_class(cls, scope, span)
     return list(cls)[value.index]
 

@@ -15,7 +15,7 @@ from modelcheck.compiler.lowering.core.unions import join_types, merge_types
 from modelcheck.compiler.lowering.resolution import type_analysis
 from modelcheck.compiler.lowering.resolution.record_classes import (
     has_class_constant,
-    has_class_features,
+    is_newly_compiled,
     observe_construction,
 )
 from modelcheck.ir import types as ty
@@ -104,7 +104,7 @@ def is_expected_tuple(obj: object, expected: Type | None) -> bool:
 def _record_constant(
     cls: type, values: Sequence[object], context: LoweringContext, span: Span
 ) -> tuple[Value, Type] | None:
-    if context.has_all_bodies and has_class_features(cls) and cls.__name__ not in context.classes:
+    if context.has_all_bodies and is_newly_compiled(cls) and cls.__name__ not in context.classes:
         return None  # No body reads it, so it must change neither the unions nor the digest.
     observe_construction(cls, context)
     type_ = type_analysis.analyse_annotation(cls, context, span)

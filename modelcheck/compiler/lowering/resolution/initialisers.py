@@ -105,10 +105,9 @@ def _flatten(
     unit, original = find_definition(function, context, span, cls.__name__)
     inliner = _Inliner(cls, owner, original, unit, context)
     definition = inliner.flatten(original, name)
-    # Such a class compiles only with `Fallback.OBJECTS` (see `core/inference.py`), and
-    # `admits_new_type` records that it is wanted.  The user has nothing to fix, so there is no
-    # hint.
-    if inliner.is_new_form and not context.admits_new_type():
+    # `admits_new_type` asks for the fallback, and returns whether it is in use yet.  The user has
+    # nothing to fix, so there is no hint.
+    if inliner.needs_fallback and not context.admits_new_type():
         raise inliner.error(original, "")
     assigned = _definitely_assigned(definition.body, inliner.own).union(given)
     fields = _collect_fields(definition, name, assigned, inliner)
@@ -201,13 +200,18 @@ class _Inliner(ast.NodeTransformer):
         """The number of calls inlined so far, which makes the names of their locals unique."""
         self.closures: dict[str, ast.FunctionDef] = {}
         """The nested functions made so far, by names such as "self.quorum"."""
-        self.is_new_form = False
-        """Whether it has met a form that an earlier release did not compile: see `new_forms.py`."""
+        self.needs_fallback = False
+        """Whether it has met a form that was released together with `Fallback.OBJECTS`.
+
+        That mode gives some other constructs different IR, which stored proofs identify by a hash.
+        So the set of these forms is fixed.  For a form that you add, call `note_newly_compiled`,
+        which changes no IR and only keeps the compiler from rejecting a spec that used to pass.
+        """
 
     def flatten(self, original: ast.FunctionDef, name: str) -> ast.FunctionDef:
         """Return a copy of the method `name` with its calls inlined, and without `return`."""
         definition: ast.FunctionDef = self.visit(deepcopy(original))
-        self.is_new_form |= has_return(definition)
+        self.needs_fallback |= has_return(definition)
         if not any(returned_values(original)):  # CPython raises if `__init__` returns a value.
             definition.body = without_returns(definition.body, [])
         if returns := of_type(walk(definition), ast.Return):
@@ -241,7 +245,7 @@ class _Inliner(ast.NodeTransformer):
                 raise self.error(
                     node, f"call `{name}` in a statement of its own: `x = {name}(...)`"
                 )
-        self.is_new_form = True
+        self.needs_fallback = True
         callee = ast.Name(name, ast.Load())
         is_property = function is not member
         return located(ast.Call(callee, [], []) if is_property else callee, node)
@@ -257,7 +261,7 @@ class _Inliner(ast.NodeTransformer):
         except LoweringError:  # A nested function can do more, such as return from a loop.
             self.stack, self.closures = saved
             block = list[ast.stmt]()
-        self.is_new_form |= bool(block)
+        self.needs_fallback |= bool(block)
         return block or self.generic_visit(node)
 
     def _inline_statement(
@@ -369,7 +373,7 @@ class _Inliner(ast.NodeTransformer):
         """Return a copy of the body of the method that `call` calls, with its variables renamed."""
         body = deepcopy(method).body
         for node in walk(*body):
-            self.is_new_form |= isinstance(node, ast.Return | ast.Match | ast.Try)
+            self.needs_fallback |= isinstance(node, ast.Return | ast.Match | ast.Try)
             if (field := _NAME_FIELDS.get(type(node))) is not None:
                 name = getattr(node, field)
                 setattr(node, field, renamed.get(name, name))

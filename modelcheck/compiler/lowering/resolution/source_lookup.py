@@ -10,10 +10,13 @@ from types import FunctionType
 from typing import Any, Final, TypeVar
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.compiler.lowering.resolution.record_classes import is_decorated
+from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.declarations.rules import missing_self_error, special_parameter_error
 from modelcheck.loader.errors.classes import SourceNotFound
 from modelcheck.loader.errors.expressions import NotAFunction
+from modelcheck.loader.errors.typing import UnsupportedType
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import (
     CACHED_MODULES,
@@ -198,3 +201,51 @@ def read_docstring(node: ast.FunctionDef | ast.ClassDef | ast.Module) -> str:
 
 def qualified_name(function: object) -> str:
     return f"{getattr(function, '__module__', '')}.{getattr(function, '__qualname__', '')}"
+
+
+def member_error(
+    cls: type, name: str, hint: str, context: LoweringContext, span: Span
+) -> LoweringError:
+    """Build MC203 at the line that defines a member of `cls`, or else at `span`."""
+    for base in cls.__mro__:
+        if (unit := context.loaded.local_module(base.__module__)) is None:
+            continue
+        for statement in class_body(base.__qualname__, unit):
+            match statement:
+                case (
+                    ast.FunctionDef(name=found)
+                    | ast.AnnAssign(ast.Name(found))
+                    | ast.Assign([ast.Name(found)])
+                ) if found == name:
+                    is_method = isinstance(statement, ast.FunctionDef)
+                    span = unit.source.name_span(statement) if is_method else unit.span(statement)
+                    return LoweringError(UnsupportedType(cls.__name__, hint, span=span))
+                case _:
+                    pass
+    return LoweringError(UnsupportedType(cls.__name__, hint, span=span))
+
+
+def find_default_factory(
+    cls: type, name: str, context: LoweringContext
+) -> tuple[ast.expr, UserModule] | None:
+    """Return the expression that a field's `default_factory` evaluates, and its source unit."""
+    bases = filter(is_decorated, cls.__mro__)
+    owner = next((base for base in bases if name in raw_annotations(base)), cls)
+    module = context.loaded.local_module(owner.__module__)
+    if module is None:
+        return None
+    for statement in class_body(owner.__qualname__, module):
+        match statement:
+            case ast.AnnAssign(target=ast.Name(id=target), value=ast.Call(keywords=keywords)) if (
+                target == name
+            ):
+                factory = next((x.value for x in keywords if x.arg == "default_factory"), None)
+                if isinstance(factory, ast.Lambda):
+                    return None if ast.unparse(factory.args) else (factory.body, module)
+                while isinstance(factory, ast.Subscript):  # `list[int]`
+                    factory = factory.value
+                if factory is not None:
+                    return ast.copy_location(ast.Call(factory, [], []), factory), module
+            case _:
+                pass
+    return None

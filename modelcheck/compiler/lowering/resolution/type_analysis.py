@@ -49,6 +49,7 @@ from modelcheck.compiler.lowering.resolution.annotation_suggestions import (
     suggest_integer,
 )
 from modelcheck.compiler.lowering.resolution.initialisers import find_initialiser
+from modelcheck.compiler.lowering.resolution.source_lookup import member_error
 from modelcheck.ir import types as ty
 from modelcheck.ir.named_bounds import without_bounds
 from modelcheck.ir.type_relations import (
@@ -209,7 +210,7 @@ class _TypeAnalyser:
         )
 
     def _member_error(self, cls: type, name: str, hint: str) -> LoweringError:
-        return record_classes.member_error(cls, name, hint, self.context, self.span)
+        return member_error(cls, name, hint, self.context, self.span)
 
     def analyse(self, annotation: object) -> Type:
         if isinstance(annotation, str | ForwardRef):
@@ -575,7 +576,7 @@ class _TypeAnalyser:
     def _record_type(self, cls: type) -> ty.RecordType:
         if isinstance(known := self._registered_type(cls), ty.RecordType):
             return known
-        if record_classes.has_class_features(cls):
+        if record_classes.is_newly_compiled(cls):
             self.context.inference.note_newly_compiled()
         if record_classes.is_plain_class(cls, self.context):
             return self._analyse_plain_class(cls)
