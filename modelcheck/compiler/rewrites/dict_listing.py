@@ -72,6 +72,7 @@ class DictListing:
             return {(table.is_ordered, self.is_listed(table)) for table in tables}
 
         # The kinds are compared as sets, since `target` may be a union or a container of `value`.
+        # Type checking has already matched the classes of an assigned value at each depth.
         if value.type is not target and not kinds(value.type) <= kinds(target):
             what = f"this {ty.show_type(value.type)}, which is used as {ty.show_type(target)}"
             raise unknown_order(value.span, what, "declare both with the same class of dict")
