@@ -348,17 +348,50 @@ def test_a_list_can_replace_a_variable_number_of_arguments():
     assert_agrees(spec_text(body).replace("(*", "("))
 
 
+def spec_with_selected_method(receiver: str, use: str) -> str:
+    """Return a spec in which `handler(f)` calls `f`, and reads and changes `receiver`."""
+    ask = """\
+    def ask(self, send):
+        send(0)
+        self.n = 1 - self.n
+        return self.n
+@dataclass
+class Host:
+    peer: Peer
+    def renew(self, m):
+        self.peer = Peer(5)
+class S(Spec):
+    host: Host = Host(Peer())
+    def renew(self, m):
+        self.peer = Peer(5)
+"""
+    text = spec_text(f"new = Peer(1)\nhandler = {{0: {receiver}.ask}}[k * 0]\n{use}")
+    return text.replace("class S(Spec):\n", ask)
+
+
 @pytest.mark.parametrize(
-    "use",
+    ("receiver", "use"),
     [
-        "self.log = [handler(self.renew) for _ in [0, 1]]",
-        "self.peer, self.log[handler(self.forget)] = new, 1",
+        ("self.peer", "self.log = [handler(self.renew) for _ in [0, 1]]"),
+        ("self.host.peer", "self.log = [handler(self.host.renew) for _ in [0, 1]]"),
+        ("Peer()", "self.log = [handler(self.forget) for _ in [0, 1]]"),
+        ("self.peer", "self.peer, self.log[handler(self.forget)] = new, 1"),
     ],
-    ids=["comprehension", "second target"],
+    ids=["comprehension", "through an alias", "new object", "second target"],
 )
-def test_a_selected_method_is_not_compiled_if_its_receiver_may_be_replaced_before_a_call(use):
-    text = spec_text(f"new = Peer(1)\nhandler = {{0: self.peer.ask}}[k * 0]\n{use}")
-    text += "    def renew(self, m):\n        self.peer = Peer(5)\n"
-    ask = "    def ask(self, send):\n        send(0)\n        return self.n\n"
+def test_a_selected_method_is_not_compiled_if_its_receiver_may_be_replaced_first(receiver, use):
     with pytest.raises(SpecError, match="is a method, but is used as a value"):
-        lowered(text.replace("    def add(", ask + "    def add("))
+        lowered(spec_with_selected_method(receiver, use))
+
+
+@pytest.mark.parametrize(
+    ("receiver", "use"),
+    [
+        ("self.peer", "self.log = [handler(self.forget) for _ in [0, 1]]; self.peer = new"),
+        ("self.host.peer", "self.log = [handler(self.renew) for _ in [0, 1]]"),
+        ("self.peer", "self.log, self.log[handler(self.forget)] = [0, 0], 1"),
+    ],
+    ids=["replaced afterwards", "another object replaced", "second target"],
+)
+def test_a_selected_method_is_compiled_if_its_receiver_stays_until_the_last_call(receiver, use):
+    assert_agrees(spec_with_selected_method(receiver, use))

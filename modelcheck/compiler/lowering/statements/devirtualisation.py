@@ -27,9 +27,11 @@ import ast
 from copy import deepcopy
 from dataclasses import replace
 from inspect import getattr_static, isfunction
+from itertools import filterfalse, product
 from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.lowering.core import builders, dispatch
+from modelcheck.compiler.lowering.core.access_paths import may_read_item, selected_field, writes
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import dict_records, tabulation
@@ -37,7 +39,8 @@ from modelcheck.compiler.lowering.resolution.name_resolution import lookup_quali
 from modelcheck.compiler.lowering.resolution.source_lookup import bound_name
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import hoist
 from modelcheck.ir import expr as ex
-from modelcheck.ir.stmt import Fail, If, Stmt
+from modelcheck.ir.stmt import Assign, Fail, FieldPlace, For, If, KeyPlace, Stmt
+from modelcheck.ir.traversal import callees_in, find_nodes, walk_with_callees
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import STR, RecordType, StrType
 from modelcheck.loader.syntax.traversal import (
@@ -49,7 +52,7 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
-from modelcheck.passes.expr_properties import is_total, may_choose
+from modelcheck.passes.expr_properties import is_total, is_trivial, may_choose
 
 _ABSENT: Final = ast.Constant(...)
 """The default of a selection that raises for an unknown key.  It is compared by identity."""
@@ -103,9 +106,17 @@ def lower_dispatch(first: ast.stmt, rest: list[ast.stmt], scope: Scope) -> Block
         _check_table(table, scope)
         methods = table.values
         chain = _substituted(users, name, table)
-    _check_receivers(methods, user_nodes)
     chain = [located(statement, first) for statement in chain]
-    body, falls_through = dispatch.lower_block([*chain, *after], scope)
+    # A receiver that is a plain name stays the same, since no user binds it.
+    bound_methods = of_type(methods, ast.Attribute)
+    receivers = [method.value for method in bound_methods if type(method.value) is not ast.Name]
+    if receivers and _may_write_before_call(user_nodes):
+        body, falls_through = _lower_with_stable_receivers(chain, receivers, user_nodes, scope)
+        if falls_through:
+            remainder, falls_through = dispatch.lower_block(after, scope)
+            body += remainder
+    else:
+        body, falls_through = dispatch.lower_block([*chain, *after], scope)
     return (*presumptions, *body), falls_through
 
 
@@ -120,22 +131,52 @@ def _hoist_selection(statement: ast.stmt, scope: Scope) -> list[ast.stmt]:
     raise LoweringError(None)
 
 
-def _check_receivers(methods: list[ast.expr], user_nodes: list[ast.AST]) -> None:
-    """Refuse if other code may run before the call reads a receiver such as `self.node` again."""
-    receivers = (method.value for method in methods if isinstance(method, ast.Attribute))
-    if all(type(receiver) is ast.Name for receiver in receivers):
-        return
-    calls = of_type(user_nodes, ast.Call)
-    _expect(sum(isinstance(node, ast.stmt) for node in user_nodes) == len(calls) == 1)
-    (call,) = calls
-    # A comprehension repeats all but its first iterable, and one call may replace the receiver of
-    # the next.
-    for node in of_type(user_nodes, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp):
-        _expect(call not in walk(node) or call in walk(node.generators[0].iter))
-    # In `self.node, self.log[handler(m)] = ...`, the first store precedes the call.
+def _may_write_before_call(user_nodes: list[ast.AST]) -> bool:
+    """Return whether a write may precede the call.  Refuse all but one statement with one call."""
+    _expect(len(of_type(user_nodes, ast.stmt)) == len(of_type(user_nodes, ast.Call)) == 1)
+    # Of the comprehensions, only that of a list may have a call with an effect.
+    return bool(of_type(user_nodes, ast.ListComp)) or _has_call_among_targets(user_nodes)
+
+
+def _has_call_among_targets(user_nodes: list[ast.AST]) -> bool:
+    """Return whether a store may precede the call, as in `self.node, xs[handler(m)] = ...`."""
     accesses = of_type(user_nodes, ast.Attribute, ast.Subscript)
     targets = [node for node in accesses if not isinstance(getattr(node, "ctx", None), ast.Load)]
-    _expect(len(targets) <= 1 or call not in walk(*targets))
+    return len(targets) > 1 and bool(of_type(walk(*targets), ast.Call))
+
+
+def _lower_with_stable_receivers(
+    chain: list[ast.stmt], receivers: list[ast.expr], user_nodes: list[ast.AST], scope: Scope
+) -> Block:
+    """Lower `chain`, but refuse if it may replace a receiver before a call reads that again.
+
+    In `[handler(m) for m in ms]`, a method of `self.node` may assign `self.node.term`, but not
+    `self.node` itself: CPython would go on calling the old object.
+    """
+    objects = filterfalse(scope.resolve_instance, receivers)  # A component is never replaced.
+    values = [dispatch.lower_expr(receiver, scope) for receiver in objects]
+    body, falls_through = dispatch.lower_block(chain, scope)
+    # A comprehension with an effect has become a loop.  The statement's own stores follow the last
+    # call, unless that is in a target.
+    earlier = body if _has_call_among_targets(user_nodes) else (*find_nodes(For, *body),)
+    # `writes` alone would miss what a callee writes through its parameters.
+    callee_bodies = (callee.body for callee in callees_in(walk_with_callees(*earlier)))
+    statements = sum(callee_bodies, earlier)
+    for write, receiver in product(writes(statements), values):
+        _expect(is_trivial(receiver))  # Anything but a path may depend on any write.
+        _expect(not _may_replace(write, receiver))
+    return body, falls_through
+
+
+def _may_replace(write: Assign, path: ex.Expr) -> bool:
+    """Return whether a path such as `self.node.role` may lead to another object after `write`."""
+    place = write.place
+    if write.in_place:
+        return may_read_item(path, place, None)
+    if isinstance(place, KeyPlace):
+        return may_read_item(path, place.base, selected_field(place))
+    fields = {read.name for read in find_nodes(ex.FieldRead, path)}
+    return isinstance(place, FieldPlace) and place.name in fields
 
 
 def _expect(condition: object) -> None:
@@ -212,7 +253,7 @@ def _cases(selection: _Selection, scope: Scope) -> tuple[list[_Case], list[Stmt]
         entries = [*zip(filter(None, owner.keys), owner.values, strict=True)][::-1]
     else:
         key, entries, presumptions = _named_methods(owner, key, scope)
-    _expect(entries and not may_choose(dispatch.lower_expr(key, scope)))
+    _expect(not may_choose(dispatch.lower_expr(key, scope)))
     cases = [_Case(ast.Compare(key, [ast.Eq()], [value]), method) for value, method in entries]
     return [*cases, _Case(key, default)], presumptions
 
@@ -292,12 +333,13 @@ def _named_methods(owner: ast.expr, key: ast.expr, scope: Scope) -> _NamedMethod
         values = tabulation.possible_values(tag, scope) or ()
     tags = {name.removeprefix(prefix) for name in is_method if name.startswith(prefix)}
     likely = sorted(name for name in tags if name in values and is_method[prefix + name])
+    _expect(likely)
     presumptions: list[Stmt] = []
     if others := sorted(tags.difference(likely)):  # For one of these, CPython takes over.
         # Despite its name, `presumed_integers` is the switch for all guesses.  It is empty or
         # `None` when the compiler may make none.
         may_presume = bool(scope.context.loaded.presumed_integers)
-        _expect(likely and may_presume)
+        _expect(may_presume)
         scope.context.inference.is_speculative = True
         check = builders.presumed(ex.Not(dict_records.is_among(tag, others), span=tag.span))
         # `check` is a lookup that is true or else fails, and `is_presumed` makes that failure a
@@ -325,6 +367,8 @@ def _substituted(block: list[ast.stmt], name: str, function: ast.expr) -> list[a
         taken = first.body if tests[ast.unparse(first.test)] else first.orelse
         exits = taken and isinstance(taken[-1], ast.Return | ast.Raise | ast.Continue)
         block = taken if exits else [*taken, *block[1:]]
-    uses = (node for node in walk(*block) if is_name(node, name))
+    copies = {
+        id(use): located(deepcopy(function), use) for use in walk(*block) if is_name(use, name)
+    }
     # `deepcopy` takes an entry of its memo as the copy of the node with that `id`.
-    return deepcopy(block, memo={id(use): located(deepcopy(function), use) for use in uses})
+    return deepcopy(block, memo=copies)
