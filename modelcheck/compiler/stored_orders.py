@@ -33,12 +33,8 @@ from typing import NamedTuple, cast
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
-from modelcheck.compiler.rewrites.nested_dicts import (
-    DictLister,
-    OrderMask,
-    can_list_state,
-    masked_types,
-)
+from modelcheck.compiler.rewrites.nested_dicts import DictLister, can_list_state
+from modelcheck.compiler.rewrites.order_masks import OrderMask, masked_types
 from modelcheck.compiler.rewrites.ordered_dicts import VIEWS, is_plain_dict, keep_insertion_order
 from modelcheck.compiler.value_semantics import with_all_claim_bodies
 from modelcheck.ir import types as ty
