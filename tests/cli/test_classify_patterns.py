@@ -403,3 +403,11 @@ def test_a_pattern_without_events_is_told_where_its_text_is(
     code, output = mc_classify(options, a=f"started;{line}")
     assert (code, "a.log:2" in output, reason in output) == (2, True, True), output
     assert "matches no line" not in output
+
+
+@pytest.mark.parametrize("pattern", ["* processed {message}", "order *processed {message}"])
+def test_a_wildcard_does_not_swallow_a_negation(mc_classify: Classify, pattern: str) -> None:
+    options = f"--broadcast 'sent order {{message}}' --deliver '{pattern}' {QUEUE}"
+    taken = "order was processed 1;order was not processed 2"
+    assert mc_classify(options, shop=SENT, worker=taken)[0] == 12
+    assert mc_classify(options, worker=f"{taken};order was processed 2")[0] == 0

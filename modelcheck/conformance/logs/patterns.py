@@ -112,6 +112,11 @@ class Template:
         """Return the text of each `*`."""
         return [text for key, text in zip(self.keys, match.groups(), strict=True) if not key]
 
+    def wildcards_before_stem(self, match: re.Match[str]) -> list[str]:
+        """Return the text of each `*` that could negate the stem, as in `* got {message}`."""
+        before_stem, _, _ = self.text.lower().partition(self.stem)
+        return self.wildcards(match)[: before_stem.count("*")]
+
     def delimits(self, key: str) -> bool:
         """Return whether the pattern marks both ends of a capture, which may then have spaces."""
         forms = ("{%s...}", "[{%s}]", "({%s})", "<{%s}>", '"{%s}"', "'{%s}'")

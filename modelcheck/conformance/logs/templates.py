@@ -568,7 +568,8 @@ def _rejection(template: Template, match: re.Match[str], start: int, *, is_recor
     captures = [*template.captures(match).values()]
     if template.text.endswith("...}"):  # The rest of the line is payload, whatever it says.
         captures = captures[:-1]
-    if any(map(_NEGATION.search, (lead, *captures))):
+    wildcards = map(str.strip, template.wildcards_before_stem(match))
+    if any(map(_NEGATION.search, (lead, *wildcards, *captures))):
         return "it has a negation; if it is the event, put those words in the pattern"
     if not template.keys:
         # A record may have the ID in another key.  In text, it can only be among the arguments.
