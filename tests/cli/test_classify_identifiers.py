@@ -113,3 +113,10 @@ def test_a_violation_in_a_misread_log_is_conditional(mc_classify):
 
 def test_sends_to_one_process_get_a_hint(mc_classify):
     assert "`{to}`" in mc_classify(PLAIN, p="sent 1;sent 2", a="got 1", b="got 2")[1]
+
+
+@pytest.mark.parametrize(("got", "code"), [("from=a:b message=c", 0), ("from=a message=b:c", 12)])
+def test_a_colon_in_a_sender_does_not_join_it_to_the_message(mc_classify, got, code):
+    lines = f"event=broadcast process=a:b message=c;event=deliver process=w {got}"
+    options = "--sender-key from --senders a:b --promises validity"
+    assert mc_classify(options, all=lines)[0] == code

@@ -80,8 +80,7 @@ def _join_keys(files: Sequence[LogFile], extractor: Extractor) -> None:
             raise extraction.wrong_value(entry, key, errors.excerpt(text), "a word or quoted text")
         if key in captured_processes:
             text = entry.fields[key] = resolve(text)
-        # Quotes keep ("a:b", "c") apart from ("a", "b:c").
-        return repr(text) if re.search("[:'\"]", text) else text
+        return _quoted_part(text)
 
     for file in files:
         for entry in file.entries:
@@ -89,6 +88,11 @@ def _join_keys(files: Sequence[LogFile], extractor: Extractor) -> None:
             if event and entry not in extractor.mapped and not find_key(entry.fields, joined):
                 components = [settle_part(file, entry, event, key) for key in extractor.id_keys]
                 entry.fields[joined] = ":".join(components)
+
+
+def _quoted_part(text: str) -> str:
+    """Quote a part of an ID if necessary, to keep ("a:b", "c") apart from ("a", "b:c")."""
+    return repr(text) if re.search("[:'\"]", text) else text
 
 
 def number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
@@ -166,7 +170,7 @@ def _qualify_messages(files: Sequence[LogFile], extractor: Extractor, key: str) 
         message_key = request.message_field
         for entry, (sender, text) in (sent | delivered).items():
             if field_value(entry, message_key, None) is not None:  # Extraction rejects the others.
-                entry.fields[message_key] = f"{sender}:{text}"
+                entry.fields[message_key] = f"{_quoted_part(sender)}:{text}"
         return
     names_other_sender = not set(sent.values()).issuperset(delivered.values())
     if names_other_sender and key not in (*request.ignored_keys, *extractor.id_keys):
