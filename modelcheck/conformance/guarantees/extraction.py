@@ -102,6 +102,14 @@ def canonical_json(value: object) -> str:
     return json.dumps(plain, sort_keys=True, ensure_ascii=False)
 
 
+def comparison_key(value: object) -> str:
+    """Return a text that equal values share, even maps whose keys are in different orders."""
+    try:
+        return repr(value) if isinstance(value, _SCALARS) else canonical_json(value)
+    except (TypeError, ValueError, RecursionError):  # Extraction reports it, with its line.
+        return repr(value)
+
+
 class Extractor:
     """Collects the events of one log, as a request says.  Its methods raise `ConfigError`."""
 
@@ -159,10 +167,12 @@ class Extractor:
             if (rule := self._rule(entry.name)) and rule in functions:
                 self.mapped[entry] = [*rule(entry)]
         # A call that timed out took effect only if an output shows it.
-        shown = {repr(it[1]) for own in self.mapped.values() for it in own if _EVENTS[it[0]][1]}
+        shown = {
+            comparison_key(it[1]) for own in self.mapped.values() for it in own if _EVENTS[it[0]][1]
+        }
         for entry, steps in self.mapped.items():
             if entry.is_jepsen and entry.outcome is CallStatus.OPEN:
-                self.mapped[entry] = [step for step in steps if repr(step[1]) in shown]
+                self.mapped[entry] = [step for step in steps if comparison_key(step[1]) in shown]
 
     def find_destination_keys(self, files: Sequence[LogFile]) -> None:
         for key in _DESTINATION_KEYS:

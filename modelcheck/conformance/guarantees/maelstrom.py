@@ -18,7 +18,7 @@ that counts as crashed, where `no_creation` and `uniform_agreement` still see th
 A *final read* is one that starts after the last broadcast has started, and returns.  If a client
 has none, and no option excuses it, the guarantees against loss become `vacuous`.
 
-Messages may be lists or maps, which are not hashable, so they are compared by their `repr`.
+Messages may be lists or maps, which are not hashable, so they are compared by `comparison_key`.
 
 Tests: `tests/cli/test_classify_forms.py`.
 """
@@ -31,7 +31,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.conformance.guarantees.consumers import matching
-from modelcheck.conformance.guarantees.extraction import Extractor
+from modelcheck.conformance.guarantees.extraction import Extractor, comparison_key
 from modelcheck.conformance.guarantees.run import (
     ORDERS,
 )
@@ -92,13 +92,13 @@ class _Workload:
         self._last_reads: dict[str, Entry] = {}
         """The latest read of each client."""
         self._visible: dict[str, object] = {}
-        """The messages that any read has, by their `repr`."""
+        """The messages that any read has, by `comparison_key`."""
 
     def add_read(self, read: Entry) -> None:
         """Record a read, which must be later than those that were added before."""
         self._results[read] = messages = _result(read)
         self._last_reads[read.process] = read
-        self._visible |= {repr(message): message for message in messages}
+        self._visible |= {comparison_key(message): message for message in messages}
 
     def events(self, calls: list[Entry], key: str) -> Iterator[Entry]:
         """Yield the events of the calls in their order, each with its message under `key`."""
@@ -107,7 +107,9 @@ class _Workload:
         for call in calls:
             client, value = call.process, call.fields.get("value")
             # A broadcast that timed out took effect only if some read shows it.
-            has_effect = call.outcome is CallStatus.RETURNED or repr(value) in self._visible
+            has_effect = (
+                call.outcome is CallStatus.RETURNED or comparison_key(value) in self._visible
+            )
             if call in self.sends and has_effect:
                 yield Entry(*call.origin, client, "broadcast", {key: value})
             new_copies = self._copies(call) - delivered[client]
@@ -118,7 +120,7 @@ class _Workload:
 
     def _copies(self, call: Entry) -> Counter[str]:
         """Count the messages that a call read.  One that it lists twice is delivered twice."""
-        return Counter(map(repr, self._results.get(call, ())))
+        return Counter(map(comparison_key, self._results.get(call, ())))
 
     def finished_clients(self) -> set[str]:
         """Return the clients that start a read after the last broadcast has started."""
