@@ -411,3 +411,12 @@ def test_a_wildcard_does_not_swallow_a_negation(mc_classify: Classify, pattern: 
     taken = "order was processed 1;order was not processed 2"
     assert mc_classify(options, shop=SENT, worker=taken)[0] == 12
     assert mc_classify(options, worker=f"{taken};order was processed 2")[0] == 0
+
+
+def test_a_leading_capture_of_several_words_is_rejected_with_a_dotted_key(
+    mc_classify: Classify,
+) -> None:
+    code, output = mc_classify(
+        "--deliver '{a.b...} done' --message-key a.b", worker="x1 7 done;x2 7 done"
+    )
+    assert (code, "does not delimit" in output) == (2, True)

@@ -64,7 +64,7 @@ _VERBS: Final = {
 Besides wording advice, they select `Template.stem`, and so affect which lines are near misses.
 """
 _PLACEHOLDER: Final = re.compile(r"(\{[\w.]*\}|\*)")
-_UNDELIMITED: Final = re.compile(r"^\{\w*\.{3}\}.|\.{3}\}\s*[*{]")
+_UNDELIMITED: Final = re.compile(r"^\{[\w.]*\.{3}\}.|\.{3}\}\s*[*{]")
 """A `{key...}` that starts a pattern, or that another placeholder follows."""
 _FIRST_VALUE: Final = r"""(?<![^\s:"])("[^"\s]*"|[^\s"]+?)"""
 """A capture that starts a pattern is one word, or it would take the logger's prefix."""
