@@ -242,3 +242,9 @@ def test_specs_in_a_subfolder_are_found_beside_other_files(mc_classify: Classify
 def test_a_journal_may_have_colours(mc_classify: Classify) -> None:
     log = journal("box shop[8]: sent 7", "box bill[7]: got 7", time=f"\x1b[2m{TIMES[0]}\x1b[0m")
     assert mc_classify(PREFIXED, log)[0] == 0
+
+
+def test_a_code_location_does_not_make_another_source(mc_classify: Classify) -> None:
+    lines = ["12:00:01 INFO [shop] [app.py:3] sent 7", "12:00:02 INFO [bill] [app.py:9] got 7"]
+    crash = f"ERROR [bill] [app.py:12] {TRACEBACK}"
+    assert mc_classify(PREFIXED, {"all.log": [*lines, crash]})[0] == 0

@@ -125,7 +125,9 @@ def note_sources(lines: list[str], records: dict[int, Record], file: LogFile, ke
     known: set[str] = set()
     for number, line in enumerate(lines, 1):
         record = records.get(number, {})
-        name = prefixes.source_of(line, has_labels=key == "prefix" and not record)
+        name = prefixes.source_of(
+            line, has_labels=key == "prefix" and not record, is_text=file.format == "text"
+        )
         if key in record or record.get("event") in EVENTS:
             known.add(name)
         elif name:

@@ -83,7 +83,7 @@ LOCATION: Final = re.compile(
     r"|\b\w+\.(?:py|go):\d+"  # `app.py:12`
     r"|\b[A-Z]+/"  # the level in Celery's `INFO/MainProcess`
 )
-"""What differs between the prefixes of one process, and so must not be part of its label."""
+"""What differs between the prefixes of one process.  In plain text, its label omits this."""
 PAIR: Final = re.compile(r"(?<![\w.@-])([\w.@-]+)=([^\s,;|)\]]*)")
 """A key and its value of one word, as in `[node=a]`."""
 CRASH: Final = re.compile(r"Traceback \(most recent call last\):|\bpanic(?::|ked at) ")
@@ -137,13 +137,13 @@ def split_prefix(prefix: str) -> PrefixNames:
     return PrefixNames(_leading_source(plain), " ".join(words))
 
 
-def source_of(line: str, *, has_labels: bool) -> str:
+def source_of(line: str, *, has_labels: bool, is_text: bool = False) -> str:
     """Return the container or pod of any line; or else, with `has_labels`, its label; or "".
 
     Pass `has_labels` only if labels name processes, as with `--process-key prefix`.  Unlike
     `split_prefix`, this takes a raw line and returns a pod without `pod/`.  The result should equal
     the name that `keys.py` gives the process, or that would also be listed as a source without
-    events.
+    events.  `is_text` says that the file is plain text, whose labels have no `LOCATION`.
     """
     line = COLOUR.sub("", line)
     source = _leading_source(line)
@@ -156,6 +156,8 @@ def source_of(line: str, *, has_labels: bool) -> str:
     if not (re.match(r"[\[\d]", line) or prefix_level(line[:end])):
         return ""
     prefix = CRASH.split(line)[0][:end]  # `panic: ` looks like a logger's name.
+    if is_text:
+        prefix = LOCATION.sub("", prefix)
     return split_prefix(CLOCK.sub("", prefix)).label
 
 
