@@ -42,8 +42,8 @@ _RESULT_KINDS = {
 class ActualResult:
     """The results of checking a class without and, if applicable, with symmetry reduction.
 
-    `command` is the command line that reproduces the check. With `is_partial`, the search was given
-    up; see `search_with_budgets`.
+    `command` is the command line that reproduces the check. For `was_given_up`, see
+    `search_with_budgets`.
     """
 
     spec: str
@@ -51,12 +51,12 @@ class ActualResult:
     unreduced: Result
     orbits: Result | None
     command: str
-    is_partial: bool = False
+    was_given_up: bool = False
 
     @property
     def unreduced_command(self) -> str:
         """The command line that reproduces the check without symmetry reduction."""
-        if self.is_partial:
+        if self.was_given_up:
             states = self.unreduced.statistics.distinct
             return f"{self.command} --symmetry off --max-states {states}"
         return self.command if self.orbits is None else f"{self.command} --symmetry off"
@@ -64,7 +64,7 @@ class ActualResult:
     @property
     def stop_reason(self) -> Reason | None:
         """The reason why either search was incomplete, unless it was given up."""
-        if self.is_partial:
+        if self.was_given_up:
             return None
         results = [result for result in (self.unreduced, self.orbits) if result is not None]
         reasons = [reason for result in results if (reason := result.cutoff or result.stopped)]
@@ -75,7 +75,7 @@ class ActualResult:
     def vacuity_cutoff(self) -> Reason | None:
         """The limit that left `untested` or `vacuous` incomplete in either search, if any."""
         for entry in (*self.unreduced.cut_short, *(self.orbits or self.unreduced).cut_short):
-            if entry.advice in {Advice.VACUITY, Advice.HIDDEN_DEADLOCK} and not self.is_partial:
+            if entry.advice in {Advice.VACUITY, Advice.HIDDEN_DEADLOCK} and not self.was_given_up:
                 return entry.reason or Reason.UNKNOWN
         return None
 
@@ -129,7 +129,7 @@ def find_mismatches(expected: Expectation, actual: ActualResult) -> tuple[Diagno
         return (*first, incomplete)
     if expected.is_partial:
         return first or tuple(unreduced.length_mismatches("violated", expected.violated, lengths))
-    if actual.is_partial:
+    if actual.was_given_up:
         key, found = "distinctStates", f"at least {actual.unreduced.statistics.distinct}"
         declared, span = str(expected.distinct), expected.key_span(key)
         return first or (errors.ValueMismatch(key, declared, found, "", command, span=span),)

@@ -8,17 +8,30 @@
 3. If nothing differs, check `vacuityChecked` and prove the `proved` claims again.
 
 Stage 1 may relax counts and lists of vacuous claims, but never `holds` or `violated`: otherwise the
-gate could pass a broken spec. A row that lacks a check because of the machine or a limit must not
-be cached, or a later run would skip that check too.
+gate could pass a broken spec.
+
+A check can be incomplete in several ways. A row is *recordable* if `mc gate --write` may put its
+result in the manifest. Only such rows are cached, and the gate reuses only those that passed, so a
+failure for lack of z3 does not last. A pass that lacks a check must not be cached.
+
+    what happened                shown by             row                  recordable    cached
+    a limit stopped a search     `stop_reason`        inconclusive         no            no
+    constraints pruned states    `Reason.CONSTRAINT`  inconclusive (1)     yes           yes
+    a limit cut vacuity checks   `vacuity_cutoff`     inconclusive (2)     no (2)        no
+    a large search was given up  `was_given_up`       by its violations    these only    yes
+    a limit stopped a proof      `ProofCheck.cutoff`  inconclusive         yes           no
+
+(1) Unless the spec or the manifest accepts them. (2) Only if the manifest lists vacuous claims.
+`comparison.incomplete_reason` applies these two exceptions.
 
 For example, a manifest has `distinctStates = 20`, `orbits = 6` and `proved = ["safe"]`, and the
 native engine is unavailable. Stage 1 drops `orbits` with a note, stage 2 finds the 20 states, and
 stage 3 proves `safe`. The row passes, but is not cached.
 
-A *job* is one model of a spec or variant, with its entry in the manifest. A *brief* entry lists
-claims but no counts. The keys `untested` and `vacuous` list claims that hold vacuously; the second
-is for liveness claims only. A spec that is not compiled runs on the *Python tier*: its
-`loaded.reasons` say why, and `module.has_bodies` is false.
+A *job* is one model of a spec, or of a *variant* (a deliberately broken subclass), with its entry
+in the manifest. A *brief* entry lists claims but no counts. The keys `untested` and `vacuous` list
+claims that hold vacuously; the second is for liveness claims only. A spec that is not compiled runs
+on the *Python tier*: its `loaded.reasons` say why, and `module.has_bodies` is false.
 
 Tests: `tests/cli/gate/test_gate.py`, and `tests/cli/gate/test_weakened_checks.py`.
 """
@@ -33,27 +46,27 @@ from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.gate import comparison
 from modelcheck.gate.job import Job
+from modelcheck.gate.proof_check import check_proofs
 from modelcheck.gate.tier_manifests import allow_for_python_tier
 from modelcheck.ir.module import Module
-from modelcheck.manifests.errors import IncompleteCheck, UnmetExpectation
+from modelcheck.manifests.errors import IncompleteCheck
 from modelcheck.manifests.manifest import Expectation
 from modelcheck.manifests.parser import VACUITY_CHECKED
-from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.report.notes import (
     cross_check_gap_notes,
     cross_check_notes,
     python_tier_note,
     result_notes,
 )
-from modelcheck.report.phrases import claim_docstring, first_paragraph, unchecked_axioms_text
+from modelcheck.report.phrases import claim_docstring, first_paragraph
 from modelcheck.report.results.gate import GateRow
 from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.runner.spec_loading import PreparedSpec, skipped_base_notes
 from modelcheck.semantics.results.verdict import Limits, Reason, Result
 from modelcheck.source.decoding import TomlValue
-from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
-from modelcheck.source.quoting import quote_names, shell_quote
+from modelcheck.source.quoting import quote_names
 
 _NO_ORBITS: Final = "`orbits` is not compared: only the native engine counts them"
 
@@ -62,11 +75,11 @@ class Searches(NamedTuple):
     """The searches of one job."""
 
     spec: PreparedSpec
-    unreduced: Outcome
+    outcome: Outcome
     """The search without symmetry reduction, from which the verdicts and counts are taken."""
     orbits: Result | None
     """The search with symmetry reduction, if there was one."""
-    is_partial: bool
+    was_given_up: bool
     """Whether `search_with_budgets` gave up, so that only the violations are known."""
 
 
@@ -114,7 +127,7 @@ def judge(job: Job, searches: Searches, limits: Limits, workers: int | None) -> 
 
 def has_orbits(job: Job, module: Module) -> bool:
     """Return whether the job calls for a second search, with symmetry reduction."""
-    if job.expected.is_partial:
+    if job.expected.is_partial:  # The entry records only violations.
         return False
     is_expected = job.expected.orbits is not None
     return is_expected or (module.has_bodies and symmetry_group(module).order > 1)
@@ -126,14 +139,14 @@ class _Judge:
     def __init__(self, job: Job, searches: Searches, limits: Limits, workers: int | None) -> None:
         self._job, self._limits, self._workers = job, limits, workers
         self._searches = searches
-        self._spec, self._outcome = searches.spec, searches.unreduced
+        self._spec, self._outcome = searches.spec, searches.outcome
         self._actual = comparison.ActualResult(
             job.spec,
             self._outcome.module,
             self._outcome.result,
             searches.orbits,
             job.command_for(self._outcome.result),
-            searches.is_partial,
+            searches.was_given_up,
         )
 
     def run(self) -> Judgement:
@@ -162,18 +175,26 @@ class _Judge:
         """Return the manifest's expectation, without what this run cannot be held to."""
         job, loaded, actual = self._job, self._spec.loaded, self._actual
         expected = job.expected.with_full_names(actual.module.claim_names().resolve)
-        if loaded.reasons:  # The Python tier lacks some vacuity checks, even with an accelerator.
+        if loaded.reasons:  # The Python tier lacks some vacuity checks.
             expected = _without_unchecked_vacuity(expected, actual.unreduced)
         expected, notes, is_cacheable = self._allow_for_missing_orbits(expected)
-        # An edit of the claims must not be excused as an effect of the tier.  `job.claims` is the
-        # manifest's digest of them, and a mismatch is among `job.diagnostics`.  Without a digest,
-        # only a spec that an older release is known not to compile is excused.
-        if (job.claims is not None or loaded.is_newly_compiled) and not job.diagnostics:
+        if self._may_differ_by_upgrade():
             expected, differences = allow_for_python_tier(
                 expected, self._spec, actual, self._limits, self._workers
             )
             notes = (*notes, *differences)
         return _Comparable(expected, notes, is_cacheable)
+
+    def _may_differ_by_upgrade(self) -> bool:
+        """Return whether other counts may be due to a new release, rather than to an edit.
+
+        A release may compile a spec whose manifest was written on the Python tier, and then count
+        its states differently.  `allow_for_python_tier` confirms that by a search on the tier.
+        """
+        has_claim_digest = self._job.claims is not None
+        is_edited = bool(self._job.diagnostics)  # They include a mismatch of that digest.
+        # Without a digest, only a spec that an older release is known not to compile is excused.
+        return (has_claim_digest or self._spec.loaded.is_newly_compiled) and not is_edited
 
     def _allow_for_missing_orbits(self, expected: Expectation) -> _Comparable:
         """Compare `orbits` only if both the run and the manifest have it; else add a note."""
@@ -184,7 +205,7 @@ class _Judge:
                 return _Comparable(expected, (note,))
             return _Comparable(expected)
         # In these cases `gate/runner.py` skips the search with symmetry on any machine.
-        has_ended_early = actual.is_partial or actual.unreduced.cutoff is Reason.INTERRUPTED
+        has_ended_early = actual.was_given_up or actual.unreduced.cutoff is Reason.INTERRUPTED
         if has_ended_early or not has_orbits(job, actual.module):
             return _Comparable(expected)
         # A machine with the native engine must not find this row in the cache.
@@ -215,16 +236,19 @@ class _Judge:
         if not expected.proved:
             return so_far
         job = replace(self._job, expected=expected)
-        proofs = _check_proofs(job, self._spec, self._limits)
-        return proofs._replace(
-            stopped=so_far.stopped or proofs.stopped, notes=so_far.notes + proofs.notes
+        proofs = check_proofs(job, self._spec, self._limits)
+        return _Verdict(
+            proofs.diagnostics,
+            stopped=so_far.stopped or proofs.cutoff,
+            notes=so_far.notes + proofs.notes,
+            is_cacheable=proofs.cutoff is None,
         )
 
     def _row(self, verdict: _Verdict, notes: tuple[str, ...], *, is_recordable: bool) -> GateRow:
         job, actual = self._job, self._actual
         if verdict.stopped is not None:
             result = None
-        elif actual.is_partial and not actual.unreduced.violated:
+        elif actual.was_given_up and not actual.unreduced.violated:
             result = "no violation found"
         else:
             result = comparison.result_kind(actual.unreduced).value
@@ -232,7 +256,7 @@ class _Judge:
             spec=job.spec,
             model=job.model,
             result=result,
-            figures=None if actual.is_partial else actual.unreduced.statistics,
+            figures=None if actual.was_given_up else actual.unreduced.statistics,
             orbits=None if actual.orbits is None else actual.orbits.statistics.distinct,
             seconds=0.0,
             findings=verdict.diagnostics,
@@ -244,13 +268,13 @@ class _Judge:
             lemmas=tuple(actual.module.lemma_names()),
             names=actual.module.claim_names(),
             violations=verdict.violations,
-            is_partial=actual.is_partial,
+            is_partial=actual.was_given_up,
         )
 
 
 def _search_notes(job: Job, searches: Searches) -> Iterator[str]:
     """Yield the caveats about the searches, and then those about the spec's declarations."""
-    outcome, spec = searches.unreduced, searches.spec
+    outcome, spec = searches.outcome, searches.spec
     yield from result_notes(outcome)
     yield from cross_check_notes(outcome.result, searches.orbits)
     if job.cross_check == ALL_TRANSITIONS and outcome.result.cross_check is not None:
@@ -297,7 +321,7 @@ def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:
 def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> dict[str, TomlValue]:
     """Return the manifest entries that describe `actual`, in the conventional key order."""
     result, figures = actual.unreduced, actual.unreduced.statistics
-    if actual.is_partial:
+    if actual.was_given_up:
         return {"violated": {**comparison.violation_lengths(result)}}
     entries: dict[str, TomlValue] = {
         "result": comparison.result_kind(result).value,
@@ -330,51 +354,3 @@ def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> d
         if actual.module.has_bodies and actual.vacuity_cutoff is None:
             entries[VACUITY_CHECKED] = True
     return entries
-
-
-def _check_proofs(job: Job, spec: PreparedSpec, limits: Limits) -> _Verdict:
-    """Prove the `proved` claims again, with the whole time limit.
-
-    Return a diagnostic for each that is not proved, and the limit that left one undecided, if any.
-    """
-    names, for_all = job.expected.proved, job.expected.for_all
-    every = f" for every {', '.join(for_all)}" if for_all else ""
-    problem = f"it is not 1-inductive{every}"
-    notes: list[str] = []
-    # If the prover fails, nothing is proved.  `void` pairs each claim that is inductive only with
-    # an unproved bound with an explanation, which replaces `problem`.
-    proved, undecided, void = frozenset[str](), dict[str, Reason](), ()
-    try:
-        from modelcheck.proofs.prove.methods.inference import propose_lemmas
-        from modelcheck.proofs.prove.stored.manifest_proofs import reprove  # z3 is slow to load
-
-        proved, undecided, axioms, void, error_note = reprove(
-            spec, names, limits.seconds, for_all, job.cross_check, propose_lemmas
-        )
-        if error_note:
-            notes.append(f"in `{job.spec}`, {error_note}")
-        if proved and axioms:
-            notes.append(f"in the proof of `{job.spec}`, {unchecked_axioms_text(axioms)}")
-    except ImportError:
-        problem = "z3 is not available to prove it"
-    except ContradictedProofError as error:
-        problem = f"the cross-check of its proof failed: {error}"
-    except (ConfigError, SpecError) as error:
-        return _Verdict(tuple(error.diagnostics), stopped=None)
-    model = "" if job.model == "default" else f" --model {job.model}"
-    model += f" --for-all {','.join(for_all)}" if for_all else ""
-    diagnostics: list[Diagnostic] = []
-    for name in names:
-        span = job.expected.key_span("proved", name)
-        command = f"mc prove {shell_quote(job.spec)}{model} --k 1 --property {name}"
-        if (reason := undecided.get(name)) is not None:
-            why = f"reason {reason.value}, in the proof of `{name}`"
-            hint = "raise `--time`" if reason is Reason.TIME else f"for details, run `{command}`"
-            diagnostics.append(IncompleteCheck(job.spec, why, hint, span=span))
-        elif name not in proved:
-            why = dict(void).get(name, problem)
-            if any(claim.name == name for claim in spec.loaded.module.temporal):
-                why = why.replace("1-inductive", "proved" if for_all else "proved without `forAll`")
-            diagnostics.append(UnmetExpectation("proved", name, why, command, span=span))
-    cutoff = next(iter(undecided.values()), None)
-    return _Verdict(tuple(diagnostics), cutoff, notes=tuple(notes), is_cacheable=cutoff is None)

@@ -229,7 +229,7 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
     judgement = judge(job, searches, limits, workers)
     row = replace(judgement.row, seconds=time.perf_counter() - start)
     if judgement.is_cacheable:
-        store_cached_row(job, row, searches.unreduced.spec_hash)
+        store_cached_row(job, row, searches.outcome.spec_hash)
     return row
 
 
