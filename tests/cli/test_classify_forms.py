@@ -187,7 +187,7 @@ def test_every_option_finds_a_key_with_dots(message_key: str, mc: Mc) -> None:
 def test_the_order_of_keys_in_a_message_of_a_history_does_not_matter(mc: Mc) -> None:
     one, other = "{:a 1 :b 2}", "{:b 2 :a 1}"
     write_history(f"0 ok read [], 1 info broadcast {one}, 0 ok read [{other}]")
-    assert mc(f"classify history.edn {RELIABLE} --crashed 1 --promises no_creation").code != 12
+    assert mc("classify history.edn --crashed 1 --promises no_creation").code == 0
     write_history(
         f"0 ok broadcast {one}, 0 ok read [{one}], 1 ok read [{one} {other}], 1 ok read [{one}]"
     )

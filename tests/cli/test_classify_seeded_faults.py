@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 
 from modelcheck.cli.main import run
 from modelcheck.conformance.guarantees import consumers, diagnosis, extraction
-from modelcheck.conformance.logs import prefixes, templates
+from modelcheck.conformance.logs import match_checks, prefixes
 
 WORD_LISTS = {
-    templates: "_NEGATION _FAILURE _REPETITION _DISMISSAL",
+    match_checks: "_NEGATION _FAILURE _REPETITION _DISMISSAL",
     diagnosis: "_PER_ATTEMPT _PER_TRANSMISSION _PER_REQUEST _CONTEXT _REMARK",
     extraction: "_LIBRARY_LOGGER",
     consumers: "CRASH",

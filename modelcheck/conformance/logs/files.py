@@ -43,6 +43,7 @@ from modelcheck.conformance.logs.keys import (
     resolve_keys,
 )
 from modelcheck.conformance.logs.prefixes import COLOUR
+from modelcheck.conformance.logs.sources import note_sources
 from modelcheck.conformance.logs.times import is_date, to_nanoseconds
 from modelcheck.conformance.request import LogKeys
 from modelcheck.logs.entries import (
@@ -448,7 +449,7 @@ class _Reader:
         file, numbers, records = part
         key = self.keys.process_key or "process"
         if records and not headers and (file.skipped or PREFIX in records[0]):
-            plain_text.note_sources(lines, dict(part.objects()), file, key)
+            note_sources(lines, dict(part.objects()), file, key)
         elif file.skipped:
             unread = {number for number, line in enumerate(lines, 1) if line.strip()} - {*numbers}
             file.skipped_sources = {headers.get(number, {}).get(key, "") for number in unread}

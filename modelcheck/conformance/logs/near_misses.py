@@ -52,7 +52,7 @@ class NearMisses:
         """What no glob may match.  `--ignore` applies to the names of events as well as to text."""
 
     def add(self, message: str, origin: Origin) -> None:
-        """Record a near miss.  Its glob has `*` for each `VARIABLE`, and for all after a `=`."""
+        """Record a near miss.  Its glob has `*` for numbers, quoted text and all after a `=`."""
         glob = VARIABLE.sub("*", re.sub("=.*", "=*", escape(message)))
         self._kinds.setdefault(glob, {}).setdefault(message, origin)
 

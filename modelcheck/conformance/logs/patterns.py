@@ -169,7 +169,7 @@ def _body_regex(literals: list[str], keys: list[str], *, takes_rest: bool) -> st
 
     There is one more literal than keys, and `takes_rest` says that the pattern ends in `{key...}`.
     Between two literals, `{key}` and `{key...}` give the same group; it is
-    `templates._check_identifier` that rejects an ID of several words in the former.
+    `match_checks._check_identifier` that rejects an ID of several words in the former.
     """
     regex, *following = (
         r"\s+".join(map(re.escape, re.split(r"\s+", literal))) for literal in literals
@@ -205,8 +205,8 @@ def _phrase_regex(phrase: str) -> str:
 def shape(message: str) -> str:
     """Return what the lines of one logging call share: `got * in *` for `got 7 in 3ms ok=1`.
 
-    `templates.py` compares shapes to decide whether two matches are the same event, so masking more
-    here makes it accept more lines.
+    `match_checks.py` compares shapes to decide whether two matches are the same event, so masking
+    more here makes it accept more lines.
     """
     return VARIABLE.sub("*", ARGUMENTS.split(message, 1)[0]).strip(" \t.,;:|-")
 

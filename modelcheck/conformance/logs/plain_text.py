@@ -1,9 +1,14 @@
-"""Turn lines of plain text into records, and note the sources of the lines that give none.
+"""Turn lines of plain text into *records*, the dicts that a log of JSON would have had.
 
-`files.py` calls `scan_text` for a file in which the patterns of `mc classify` match plain text, and
-`note_sources` for a file of any format.  `prefixes.py` defines *prefix*, *source* and *label*.
-A *record* is the dict of one line's keys.  It has the logger's prefix under `PREFIX`, from which
-`keys.resolve_keys` may later take the process and the time.
+`files.py` calls `scan_text` for a file in which the patterns of `mc classify` match plain text.  A
+line has a *prefix*, which its logger wrote, and then a message.  `prefix_end` guesses the boundary.
+
+    INFO [a] pid=4 app.py:12: got 7 size=2
+
+The prefix ends before `got`.  `pid=4` is a `PAIR`, and becomes a key of the record.  Each other
+word or bracket of the prefix is a `FIELD`.  `app.py:12` is also a `LOCATION`.  The record keeps the
+prefix under the key `PREFIX`, since it may later name the process.  Pairs and locations are removed
+from it, because they vary between the lines of one process.
 
 A process that lost every message logs no event.  If it vanished from the run, nobody would owe
 those messages, and the loss would pass.  So the lines without an event must leave a trace too.
@@ -11,7 +16,7 @@ With `--deliver 'got {message}'`:
 
     INFO [a] got 7           the event `deliver` with the message 7, and the prefix `INFO [a] `
     INFO [b] Retrying: 3     another event, whose prefix `INFO [b] ` shows that `b` exists
-    db  | ready              no record, but `note_sources` remembers the container `db`
+    db  | ready              no record, but `sources.py` remembers the container `db`
 
 The first event of a file shows how many fields its logger's prefix has, here two.  A line with
 fewer is other output.  In a line with more, such as the second, the surplus is cut off.
@@ -25,8 +30,8 @@ from collections.abc import Iterator
 
 from modelcheck.conformance.logs import prefixes, scanner
 from modelcheck.conformance.logs.keys import PREFIX, Record
-from modelcheck.conformance.logs.patterns import EVENTS, shape
-from modelcheck.conformance.logs.prefixes import CLOCK, COLOUR, FIELD, LOCATION, PAIR, prefix_end
+from modelcheck.conformance.logs.patterns import shape
+from modelcheck.conformance.logs.prefixes import COLOUR, FIELD, LOCATION, PAIR, prefix_end
 from modelcheck.conformance.logs.templates import EventMatch, EventNamer
 from modelcheck.conformance.logs.text_formats import untyped
 from modelcheck.logs.entries import LogFile, Skip
@@ -63,11 +68,12 @@ def _event_record(line: str, message_start: int, event: EventMatch, namer: Event
     `message_start` is the guess of `prefix_end`.  `event.start` is the same, or earlier if the
     match begins within the guessed prefix, as `processed: {message}` does.
     """
-    # If the whole line is the message, a leading `x=1` is payload and not the logger's.
+    # With a `line_event`, the whole line is the message, so a leading `x=1` is payload.
     header = line[: event.start if namer.line_event else message_start]
     prefix = line[: event.start]  # It is never longer than the header.
     record: Record = {}
     if "=" in header:  # Few prefixes have pairs, and searching a timestamp for them is slow.
+        # `untyped` marks text such as `7`, which may equal the number 7 in a file of JSON.
         record = {key: untyped(value) for key, value in PAIR.findall(header)}
         prefix = PAIR.sub("", prefix)
     record |= event.pairs
@@ -86,8 +92,9 @@ def _other_record(
         return None
     if len(fields) > field_count:  # As in `Retrying: ...`, the message has begun.
         prefix = prefix[: fields[field_count].start()]
-    # Any pair may name the process or its consumer group.
+    # Any pair may name the process or its consumer group.  Names need no `untyped`.
     record: Record = {key: value.strip("'\"") for key, value in PAIR.findall(line)}
+    # The report counts such lines by their shape, in which `*` stands for each number.
     record["event"] = namer.other_event(shape(line[message_start:]) or "*")
     record.pop("call", None)  # This key would make the record the start of a call.
     record[PREFIX] = LOCATION.sub("", prefix)
@@ -98,7 +105,9 @@ def _logged_lines(lines: list[str], file: LogFile) -> Iterator[tuple[int, str]]:
     """Yield the lines with their numbers, without colours.  Count the skipped ones in `file`.
 
     The frames of a traceback are skipped, since they may quote the very call that logs an event.
-    They are indented, or marked with `>`.
+    They are indented, or marked with `>`.  Frames behind a prefix, as in `db |   File ...`, are
+    kept, since other processes may log between them.  `match_checks.py` rejects their matches as
+    source code, or for the words around them.
     """
     is_in_traceback = False
     for number, line in enumerate(lines, 1):
@@ -113,30 +122,3 @@ def _logged_lines(lines: list[str], file: LogFile) -> Iterator[tuple[int, str]]:
             file.skip(Skip.OTHER_OUTPUT, number)
         else:
             yield number, plain
-
-
-def note_sources(lines: list[str], records: dict[int, Record], file: LogFile, key: str) -> None:
-    """Record in `file.sources` the writers that the records may not reveal, each with a line.
-
-    `records` are by line number, and `key` is the key of the process.  A source is left out if one
-    of its records has that key or is an event.  `consumers.admit_sources` warns of the others,
-    and takes one for a process if its line shows a crash.
-    """
-    known: set[str] = set()
-    for number, line in enumerate(lines, 1):
-        record = records.get(number, {})
-        name = prefixes.source_of(
-            line, has_labels=key == "prefix" and not record, is_text=file.format == "text"
-        )
-        if key in record or record.get("event") in EVENTS:
-            known.add(name)
-        elif name:
-            first = file.sources.setdefault(name, line)
-            # A source that goes on to log times has survived any traceback that it started with.
-            if CLOCK.search(line) and not CLOCK.search(first):
-                file.sources[name] = line
-        if not record and line.strip():
-            # `assumptions.skipped_lines` excuses these lines if `--exclude` names all their
-            # sources.  The empty name, an unknown source, must therefore be recorded too.
-            file.skipped_sources.add(name)
-    file.sources = {name: line for name, line in file.sources.items() if name not in known}

@@ -122,7 +122,7 @@ class Shapes:
         """Record a match.  Raises: `ConfigError` if one in the same file has another level.
 
         `keys` are those that the line itself logs.  They stay in its entry, so their values are
-        left to `assumptions.unread_keys`.  `discarded` has the form that `as_fields` returns.
+        left to `unread_keys.py`.  `discarded` has the form that `as_fields` returns.
         """
         if level and level != self._file_levels.get(origin.path) and self._is_undeclared("level"):
             self._levels.add(level)
