@@ -1,37 +1,31 @@
-"""Find what a pass of `mc classify` would assume about the parts of a log that it did not read.
+"""Find what a pass of `mc classify` would assume, and drop the assumptions that the user declares.
 
-The judges see only who sent and delivered which ID.  In this log they see two deliveries:
+An `Assumption` is a doubt about how a log was read.  It never changes a verdict, but `--strict`
+does not pass a log until the user has *declared* each one.  For a file that ends in half a line:
 
-    event=deliver message=1 success=true
-    event=deliver message=2 success=false
+    claim       the report says that this was assumed: the cut lines hide no event
+    allowance   the name that declares it in `--allow`, here `cut-lines`
+    option      the whole option that declares it; `_with_advice` derives it from the allowance
+    fix         the advice on what to do instead, if anything; `_with_advice` appends the option
 
-`unread_keys` notices that `success` varies, and yields the `Assumption` that each `deliver` counts
-all the same.  The user *declares* it with `--ignore-key success`, or corrects the reading with
-`--ignore success=false`.  Until then, `--strict` does not pass the log.
+Other modules make assumptions too, such as `unread_keys.py`.  All go through `undeclared`.  The
+functions here change nothing.  They go by structure, such as a line that was skipped, and must not
+excuse something because its name looks harmless.
 
-The functions here go by structure, such as a value that varies or a line that was skipped.  They
-must not excuse a key because its name looks harmless: a strict pass would then depend on a list of
-English words.  Such guesses belong in `diagnosis.py`.  An assumption never changes a verdict.
-
-`command.py` and `history.py` call `drop_ignored`, `unread_keys` and `retries` before extraction
-frees the entries, and the others after it.  All assumptions then go through `undeclared`.
-
-A file may be *packed*: stored by column.  Reading `file.entries` unpacks it for good, so
-code that runs on every log uses `names` and `column`.  An *input* is a broadcast or a proposal, and
-an *output* a delivery or a decision.  `extractor.log` has the settings of the `--map` file.
+A *promise* is a guarantee that `--promises` names.  It is `outstanding` if only further events
+could satisfy it.
 
 Tests: `tests/cli/test_classify_strict.py` and `tests/cli/test_classify_seeded_faults.py`.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
-from itertools import compress
-from typing import Final, TypeAlias
+from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from typing import Final
 
 from modelcheck.conformance.guarantees.consumers import matching
-from modelcheck.conformance.guarantees.extraction import Extractor, plain_text
+from modelcheck.conformance.guarantees.extraction import plain_text
 from modelcheck.conformance.guarantees.run import (
     SENDER_ORDERS,
     Event,
@@ -40,17 +34,14 @@ from modelcheck.conformance.guarantees.run import (
     values_of,
 )
 from modelcheck.conformance.logs import shapes
-from modelcheck.conformance.logs.keys import leaves, prefix_fields
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import (
-    ABSENT,
     Assumption,
     LogFile,
     Skip,
-    copied_keys,
 )
 from modelcheck.logs.errors import excerpt
-from modelcheck.source.quoting import quote_names, shell_quote
+from modelcheck.source.quoting import quote_names
 
 ALLOWANCES: Final = (
     "retries",
@@ -67,10 +58,6 @@ ALLOWANCES: Final = (
     "lists",
 )
 """The names that `--allow` accepts.  Every `Assumption.allowance` must be among them."""
-_ValueCounts: TypeAlias = dict[str, Counter[str]]
-"""For each key, how many events have each value.  Those without the key count as `absent`."""
-_Attempts: TypeAlias = list[dict[str, str]]
-"""The fields of each line in which one process broadcasts one ID."""
 
 
 def undeclared(assumed: Sequence[Assumption], request: ClassifyRequest) -> tuple[Assumption, ...]:
@@ -101,160 +88,14 @@ def _with_advice(assumption: Assumption, request: ClassifyRequest) -> Assumption
     return assumption._replace(fix=fix, option=option)
 
 
-def drop_ignored(files: Sequence[LogFile], request: ClassifyRequest) -> None:
-    """Apply `--ignore KEY=VALUE`, by renaming each event that it matches to the glob itself.
-
-    The extractor reads no event of that name, and the report counts it under the glob.
-    """
-    globs = [*filter(shapes.is_pair_glob, request.ignored)]
-    if not globs:  # Keep the files packed.
-        return
-    for file in files:
-        for entry in file.entries:
-            pairs = leaves(prefix_fields(file, entry) | entry.fields)
-            entry.name = shapes.skipping_glob(globs, entry.name, pairs) or entry.name
-
-
-def unread_keys(
-    files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest
-) -> Iterator[Assumption]:
-    """Yield, for each kind of event, the unread keys that may say whether it took effect."""
-    reported = {key for file in files for assumed in file.assumptions for key in assumed.keys}
-    spellings: defaultdict[str, set[str]] = defaultdict(set)  # Such as `deliver` and `DELIVER`.
-    for file in files:
-        for name in set(file.names()):
-            spellings[extractor.event_of(name)].add(name)
-    spellings.pop("", None)  # These names are not read as events.
-
-    for event, names in sorted(spellings.items()):
-        settled = {*_read_keys(files, request), *extractor.used_keys(event), *reported}
-        counts = _count_values(files, names, settled)
-        may_be_output = event in (*shapes.OUTPUTS, *extractor.log.events)
-        suspects: dict[str, dict[str, int]] = {}
-        for key in sorted(counts.keys() - settled - matching(request.ignored_keys, counts)):
-            outcomes = shapes.count_outcomes(counts[key], is_thorough=request.strict)
-            # `ok=false` is suspect even in every line, unless the user calls `true` the failure.
-            is_false = "false" in outcomes and f"{key}=true" not in map(str.lower, request.ignored)
-            if len(outcomes) > 1 or (is_false and may_be_output):
-                suspects[key] = outcomes
-        if suspects:
-            yield _each_event_counts(event, suspects)
-
-
-def _each_event_counts(event: str, suspects: Mapping[str, dict[str, int]]) -> Assumption:
-    """Word the assumption about some keys, whose outcomes are listed with the commonest first."""
-    listings: list[str] = []
-    how_to_skip = ""
-    for key, outcomes in suspects.items():
-        if len(outcomes) > shapes.FEW:
-            listings.append(f"{key}: {len(outcomes):,} values")
-            continue
-        counted = (f"{excerpt(text)} ({count:,})" for text, count in outcomes.items())
-        listings.append(f"{key}: {', '.join(counted)}")
-        if event in shapes.OUTPUTS:  # Skipping an input would hide its loss.
-            rarest = next(text for text in reversed(outcomes) if text != "absent")
-            how_to_skip = f"; if so, skip it, as in --ignore {shell_quote(f'{key}={rarest}')}"
-    claim = f"each `{event}` counts, despite {'; '.join(listings)}"
-    option = shapes.ignore_keys_option(suspects)
-    fix = f"does one of these values mean a failure? If not, give {option}{how_to_skip}"
-    return shapes.about_keys(Assumption(claim, fix), suspects)
-
-
-def _read_keys(files: Sequence[LogFile], request: ClassifyRequest) -> set[str]:
-    """Return the keys whose meaning is known in every kind of event."""
-    return {"event", "process", "time", *request.attempt_keys, *copied_keys(files)}
-
-
-def _count_values(
-    files: Sequence[LogFile], names: set[str], settled: set[str | None]
-) -> _ValueCounts:
-    """Count the values in the entries with these `names`, by column, so that files stay packed.
-
-    A key that always repeats the name of its file, as `node=a` in `a.log`, is left out.
-    """
-    counts: _ValueCounts = defaultdict(Counter)
-    echoes = Counter[str]()  # For each key, the entries in which it repeats the file's name.
-    total = 0
-    for file in files:
-        is_selected = [name in names for name in file.names()]
-        if not any(is_selected):
-            continue
-        total += sum(is_selected)
-        if file.prefixes:
-            for entry in compress(file.entries, is_selected):
-                for key, text in prefix_fields(file, entry).items():
-                    counts[key][text] += 1
-        own_name = ABSENT if file.process.isdecimal() else file.process  # `rc=1` may be in 1.log.
-        for key in file.keys - settled:
-            column = compress(file.column(key), is_selected)
-            values = [value for value in column if value is not ABSENT]
-            if dict in map(type, values):
-                pairs = Counter(pair for value in values for pair in leaves({key: value}))
-                for (leaf, text), count in pairs.items():
-                    counts[leaf][text] += count
-                    if text == own_name:
-                        echoes[leaf] += count
-            elif values and values.count(values[0]) == len(values):  # Most keys are constant.
-                counts[key][str(values[0])] += len(values)
-                if values[0] == own_name:
-                    echoes[key] += len(values)
-            else:
-                counts[key].update(map(str, values))
-    return {
-        key: present + Counter(absent=total - present.total())
-        for key, present in counts.items()
-        if echoes[key] < total
-    }
-
-
-def retries(
-    files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest
-) -> Assumption | None:
-    """Return what a pass assumes if a broadcast is repeated, which the caller finds out later.
-
-    It assumes nothing if the keys of `--attempt-key`, and no others, tell all attempts apart.
-    """
-    claim = "a repeated ID is a retry"
-    if not (request.strict or request.attempt_keys):  # The text report would not show the advice.
-        return Assumption(claim, allowance="retries")
-    by_message: defaultdict[Hashable, _Attempts] = defaultdict(list)
-    for message, entry in extractor.messages(files, "broadcast", "multicast"):
-        fields = dict(leaves(entry.fields))
-        part = fields.get(extractor.split or "")
-        by_message[entry.process, message, part].append(fields)
-    repeated = [attempts for attempts in by_message.values() if len(attempts) > 1]
-
-    differing: set[str] = set()
-    for first, *later in repeated:
-        for attempt in later:
-            differing.update(key for key, _ in first.items() ^ attempt.items())
-    differing -= _read_keys(files, request) | matching(request.ignored_keys, differing)
-    compared = [*differing, *request.attempt_keys]
-    if not repeated or not all(_are_distinct(attempts, compared) for attempts in repeated):
-        return Assumption(claim, "name a unique ID with --message-key", allowance="retries")
-    if not differing:
-        return None
-    keys = ",".join(sorted(differing))
-    unique = shell_quote(f"{request.message_field},{keys}")
-    fix = (
-        f"for distinct messages, give --message-key {unique}; "
-        f"for retries, give --attempt-key {shell_quote(keys)}"
-    )
-    return Assumption(claim, fix, allowance="retries")
-
-
-def _are_distinct(attempts: _Attempts, keys: Sequence[str]) -> bool:
-    return len({tuple(map(attempt.get, keys)) for attempt in attempts}) == len(attempts)
-
-
 def skipped_lines(
-    files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest
+    files: Sequence[LogFile], active: AbstractSet[str], request: ClassifyRequest
 ) -> Iterator[Assumption]:
-    """Yield the lines that are cut, or that no pattern or mapping of the user's has rejected."""
+    """Yield the lines that are cut or could not be parsed.  `active` processes have events."""
     for file in files:
         # A source is a container, a pod or the like.  `--exclude` excuses its skipped lines only if
-        # it has no events, and so is not in `homes`.
-        excluded = matching(request.exclude, file.sources.keys() - extractor.homes.keys())
+        # it has no events.
+        excluded = matching(request.exclude, file.sources.keys() - active)
         sources = file.skipped_sources or {""}  # The empty name is an unknown source.
         # In plain text, the user's own patterns have said which lines are events.
         is_settled = file.format == "text" or sources <= excluded
@@ -264,11 +105,11 @@ def skipped_lines(
                 yield Assumption(claim, origin=origin, allowance="cut-lines")
             elif kind in {Skip.OTHER_OUTPUT, Skip.NO_EVENT} and not is_settled:
                 yield Assumption(claim, origin=origin, allowance="skipped-lines")
-    names = [
-        name
-        for name in extractor.ignored
-        if not (extractor.event_of(name) or extractor.skips(name))
-    ]
+
+
+def unknown_events(names: Sequence[str], request: ClassifyRequest) -> Iterator[Assumption]:
+    """Yield the events that are neither read nor ignored, since one may be a delivery."""
+    # With `--deliver`, the user has said which events are deliveries.
     if names and not request.deliver:
         claim = f"events such as {quote_names(sorted(names)[: shapes.FEW])} do not matter"
         yield Assumption(claim, "name each with --ignore", allowance="skipped-lines")
@@ -293,6 +134,8 @@ def undecided(verdicts: Mapping[str, Judgement], request: ClassifyRequest) -> It
     if request.strict and not request.promises:
         yield Assumption("no guarantee is needed", "name those that are with --promises")
     inapplicable = Judgement("vacuous")  # Consensus has neither of these two guarantees.
+    # A witness against `no_duplication` is a repeated delivery.  What `no_creation` misses is the
+    # broadcast of a delivered message.
     has_copies = bool(verdicts.get("no_duplication", inapplicable).witnesses)
     has_unlogged_broadcasts = verdicts.get("no_creation", inapplicable).missing > 0
     for name in sorted(verdicts.keys() & request.promises):
@@ -306,5 +149,7 @@ def undecided(verdicts: Mapping[str, Judgement], request: ClassifyRequest) -> It
             claim = "the messages without a logged broadcast are in order"
             yield Assumption(claim, "add every sender's log", allowance="untested")
         elif name in {"agreement", "uniform_agreement"} and has_copies and has_unlogged_broadcasts:
+            # Without broadcasts, two deliveries of 7 may be two messages or one that was retried.
+            # The advice offers both readings: this fix, and the allowance that keeps ours.
             fix = "if each copy is owed, give --allow equal-messages"
             yield Assumption("a repeated delivery is no new message", fix, allowance="retries")

@@ -3,7 +3,7 @@
 The command line and the API call `classify_logs`; `testing.Recorder` enters at `classify_files`.
 A line such as `INFO got 7` in `b.log`, with `--deliver 'got {message}'`, passes these stages:
 
-    logs/files.py    an `Entry` of the process `b`, named `deliver`, with the field `message`
+    reading.py       an `Entry` of the process `b`, named `deliver`, with the field `message`
     identifiers.py   the same entry, with the final ID of its message
     extraction.py    an `Event` in the sequence of `b`
     history.py       a `History`, with the verdict on each guarantee
@@ -12,9 +12,17 @@ A *promise* is a guarantee that `--promises` names; only its violation fails the
 or abstraction, is broadcast or consensus, and each kind in the log gets one `History`.  A file that
 `is_history` is something else: a record of calls and returns, as Jepsen writes.
 
-Extraction frees the entries to save memory, so whatever needs the other keys of a line must run
-before it.  Any stage may record an `Assumption`; with `--strict`, one that the user has not
-declared turns a pass into exit code 14.
+The files and the `Extractor`, which collects their events, change in three phases:
+
+    `_prepare_entries`     edits the entries, until each has its final event name and ID
+    `_extract_events`      moves the events into the extractor, and frees the entries
+    `_resolve_processes`   settles `extractor.processes`, with those that logged no event
+
+After that both are only read.  `extractor.sequences[kind]` then has the events of each process, and
+`extractor.parts[kind]` the same events by their value of the key of `--split`.
+
+Any phase may record an `Assumption`, a doubt about how the log was read.  With `--strict`, one that
+the user has not declared turns a pass into exit code 14.
 
 Tests: `tests/cli/test_classify_logs.py`, and the other `test_classify_*.py` beside it.
 """
@@ -23,7 +31,7 @@ from __future__ import annotations
 
 import gc
 import time
-from collections.abc import Collection, Generator, Iterable, Mapping, Sequence
+from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Final
@@ -32,37 +40,31 @@ from modelcheck.conformance.guarantees import (
     assumptions,
     consumers,
     identifiers,
+    promises,
+    reading,
+    unread_keys,
 )
-from modelcheck.conformance.guarantees.errors import unknown_name
+from modelcheck.conformance.guarantees.errors import check_names, unknown_name
 from modelcheck.conformance.guarantees.extraction import (
     Extractor,
     logged_keys,
-    process_patterns,
 )
 from modelcheck.conformance.guarantees.history import (
-    JUDGES,
     History,
+    LineEvidence,
     collect_evidence,
     count_retries,
     judge_history,
 )
 from modelcheck.conformance.guarantees.maelstrom import expand_calls
-from modelcheck.conformance.guarantees.run import (
-    EQUAL_MESSAGES,
-    Run,
-    inputs_of,
-)
-from modelcheck.conformance.logs.files import count_skipped, find_logs, list_inferences, read_logs
-from modelcheck.conformance.logs.keys import USUAL_KEYS
+from modelcheck.conformance.logs.files import list_inferences
 from modelcheck.conformance.logs.patterns import WHOLE_LINE, advise_patterns
-from modelcheck.conformance.logs.templates import EventNamer
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.host.overrun import enforced
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.logs.entries import (
     Assumption,
     LogFile,
-    all_entries,
 )
 from modelcheck.logs.errors import UnknownKey
 from modelcheck.report.errors import NoResult
@@ -75,17 +77,6 @@ from modelcheck.source.frozen import frozen
 
 _UNREACHABLE_GC_THRESHOLD: Final = 2**31 - 1
 _MAX_NAMED_FILES: Final = 3
-_SHORT_NAMES: Final = {"fifo": "fifo_order", "causal": "causal_order", "total": "total_order"}
-_ALIASES: Final = {
-    "at_most_once": ("no_duplication",),
-    "at_least_once": ("validity",),
-    "exactly_once": ("no_duplication", "validity"),
-}
-_ALIASES_AFTER_CRASH: Final = _ALIASES | {
-    "at_least_once": ("at_least_once",),
-    "exactly_once": ("no_duplication", "at_least_once"),
-}
-"""Unlike `validity`, a queue's promise does not end when the sender crashes."""
 
 
 @frozen
@@ -171,101 +162,38 @@ def _paused_gc(*, collects_young: bool) -> Generator[None]:
 
 
 def _classify(request: ClassifyRequest, extractor: Extractor, start: float) -> LogClassification:
-    files, skipped = _read_files(request, extractor)
-    result = classify_files(files, request, extractor)
+    log = reading.read_files(request, settings=extractor.log, used_keys={*extractor.used_keys()})
+    extractor.discarded = log.discarded
+    result = classify_files(log.files, request, extractor)
     # The extractor is part of a cycle, so the collector would scan its events when it resumes.
     extractor.sequences.clear()
     extractor.parts.clear()
-    return replace(result, skipped=skipped, seconds=time.monotonic() - start)
-
-
-def _read_files(
-    request: ClassifyRequest, extractor: Extractor
-) -> tuple[Sequence[LogFile], tuple[Skipped, ...]]:
-    """Return the files with their events named, and what was skipped.
-
-    It also sets `extractor.discarded`, the text that the patterns did not read.
-    """
-    keys = request.keys.with_defaults(extractor.log)
-    used = {*extractor.used_keys()}
-    ignored = {*request.ignored, *extractor.log.ignore}
-    events = {"broadcast", "deliver", "propose", "decide"} - ignored
-    # If both patterns take every line, only `--senders` can tell broadcasts from deliveries.
-    is_by_role = {*request.broadcast} == {*request.deliver} == {WHOLE_LINE}
-    if is_by_role and not request.senders:
-        problem = "`--broadcast` and `--deliver` both take every line"
-        raise ConfigError(UnknownKey(problem, "name the files that broadcast with --senders"))
-    # In a transcript, as of a chat, one pattern with `{sender}` stands for both events.  Every
-    # match is read as a delivery, and `add_own_broadcasts` adds the broadcast at its sender.
-    with_sender = {pattern for pattern in request.deliver if "{sender}" in pattern}
-    is_transcript = bool(with_sender) and with_sender == {*request.broadcast} == {*request.deliver}
-    patterns = {"broadcast": () if is_transcript else request.broadcast, "deliver": request.deliver}
-    declared = {*filter(None, used - USUAL_KEYS), *request.ignored_keys, *request.attempt_keys}
-    namer = None
-    if any(patterns.values()):
-        namer = EventNamer(patterns, request.message_field, ignored, declared)
-    found, others = find_logs(sorted(request.logs), namer)
-    files = read_logs(
-        sorted(found),
-        extractor.log.parse,
-        keys,
-        packs=True,
-        used_keys=used,
-        events=events,
-        namer=namer,
-        keeps_prefixes=request.strict or any("=" in glob for glob in ignored),
-        globs=None if request.mapping else process_patterns(request),
-    )
-    if is_by_role:
-        _assign_roles(files, request.senders)
-    extractor.discarded = namer.discarded if namer else {}
-    if keys.process_key is None:
-        consumers.prefer_named_files(files, request)
-    if is_transcript:
-        identifiers.add_own_broadcasts(files)
-    consumers.note_unread_files(others, files[0], namer, request)
-    return files, tuple(count_skipped(files, others))
-
-
-def _assign_roles(files: Sequence[LogFile], senders: Sequence[str]) -> None:
-    """Rename the lines of all but the `senders`, after every line was read as a broadcast."""
-    for entry in all_entries(files):
-        if entry.name == "broadcast" and not consumers.matching(senders, [entry.process]):
-            entry.name = "deliver"
+    return replace(result, skipped=log.skipped, seconds=time.monotonic() - start)
 
 
 def classify_files(
     files: Sequence[LogFile],
-    request: ClassifyRequest,
+    given: ClassifyRequest,
     extractor: Extractor,
 ) -> LogClassification:
     """Return the verdicts on files that were read, or that `testing.Recorder` built in memory.
 
     It consumes their entries, and enforces no limits.  Raises: `ConfigError`.
 
-    `extractor` must be made from `request`, and serves for one call.  `extractor.request` stays as
-    the user gave it, so a stage that needs expanded globs or aliases must be passed `request`.
+    `extractor` must be a new `Extractor(given)`.  The requests derived from `given` differ from it
+    only in `promises`, `crashed` and `senders`.
     """
     start = time.monotonic()
-    spelt = (name.lower().replace("-", "_") for name in request.promises)
-    request = replace(request, promises=tuple(_SHORT_NAMES.get(name, name) for name in spelt))
-    _check_names("--allow", request.allow, "possible assumption", [*assumptions.ALLOWANCES])
-    request = _expand_history(files, request, extractor)
-    _rewrite_entries(files, request, extractor)
-
-    # These need the final IDs, and also the other keys of the entries, which `extract` frees.
-    consumers.check_process_key(files, extractor, request)
-    evidence = collect_evidence(files, extractor, request)
-    unread = [*assumptions.unread_keys(files, extractor, request)] if request.promises else []
-
-    extractor.extract(files)
-    unread += assumptions.skipped_lines(files, extractor, request)
+    check_names("--allow", given.allow, "possible assumption", [*assumptions.ALLOWANCES])
+    unresolved = _prepare_entries(files, given, extractor)
+    evidence, unread = _extract_events(files, unresolved, extractor)
     kinds = sorted(extractor.parts)
-    _check_promises(request.promises, kinds)
-    if kinds:
-        request = _resolve_processes(files, extractor, request)
-    # An alias depends on who has crashed, so the globs had to be expanded first.
-    request, aliases = _expand_aliases(request, extractor)
+    promises.check_known(unresolved.promises, kinds)
+    named = _resolve_processes(files, extractor, unresolved) if kinds else unresolved
+    # What an alias such as `exactly_once` means depends on who has crashed.
+    broadcasts = extractor.sequences.get("broadcast", {})
+    aliases = promises.alias_meanings(named.promises, broadcasts, named.crashed)
+    request = replace(named, promises=promises.expand_aliases(named.promises, aliases))
     histories = tuple(judge_history(kind, extractor, request, evidence) for kind in kinds)
 
     payload = (
@@ -274,7 +202,7 @@ def classify_files(
     )
     recorded = (assumption for origin in (*files, *histories) for assumption in origin.assumptions)
     assumed = assumptions.undeclared([*recorded, *unread], request)
-    exit_code = _exit_code(histories, request.promises)
+    exit_code = promises.exit_code(histories, request.promises)
     if request.strict and assumed and exit_code == ExitCode.HOLDS:
         exit_code = ExitCode.UNREACHED
     return LogClassification(
@@ -293,19 +221,39 @@ def classify_files(
     )
 
 
-def _rewrite_entries(
-    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
-) -> None:
+def _prepare_entries(
+    files: Sequence[LogFile], given: ClassifyRequest, extractor: Extractor
+) -> ClassifyRequest:
     """Give each entry its final event name and message ID, in place.
+
+    Return the request with its promises normalised, and with the crashes that a history implies.
 
     Ignored events go first, so that they need no ID and count as no copy.  Copies are numbered
     last, since two messages are equal only if their whole IDs are.
     """
-    assumptions.drop_ignored(files, request)
-    extractor.prepare(files)
+    crashed = (*given.crashed, *_expand_history(files, given, extractor))
+    request = replace(given, promises=promises.normalise(given.promises), crashed=crashed)
+    unread_keys.drop_ignored(files, request)
+    extractor.prepare(files)  # It applies `--map`, and finds the processes that IDs may name.
     identifiers.form_identifiers(files, extractor)
     if _counts_copies(request):
         identifiers.number_copies(files, extractor)
+    return request
+
+
+def _extract_events(
+    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
+) -> tuple[LineEvidence, list[Assumption]]:
+    """Extract the events, and return the signs of misreading and the doubts in what they omit."""
+    # These need the other keys of the entries, which `extract` frees to save memory.
+    consumers.check_process_key(files, extractor, request)
+    evidence = collect_evidence(files, extractor, request)
+    unread = [*unread_keys.unread_keys(files, extractor, request)] if request.promises else []
+
+    extractor.extract(files)
+    unread += assumptions.skipped_lines(files, active=extractor.homes.keys(), request=request)
+    unread += assumptions.unknown_events(extractor.unknown_events(), request)
+    return evidence, unread
 
 
 def _counts_copies(request: ClassifyRequest) -> bool:
@@ -313,23 +261,15 @@ def _counts_copies(request: ClassifyRequest) -> bool:
     # If every line is a delivery, the files are replicas of one log, in which a repeated line takes
     # a position of its own.  The judges of order would skip it as a duplicate.
     is_replicated = WHOLE_LINE in request.deliver and not request.broadcast
-    is_unique = "no_duplication" in _expanded(request.promises, _ALIASES)
+    is_unique = promises.forbid_duplicates(request.promises)
     return "equal-messages" in request.allow or (is_replicated and not is_unique)
-
-
-def _check_promises(promises: Sequence[str], kinds: Sequence[str]) -> None:
-    """Reject a promise that no abstraction in the log has."""
-    # A judge returns a verdict for each of its guarantees, so judging an empty run lists them.
-    guarantees = {name: None for kind in kinds or JUDGES for name in JUDGES[kind](Run({}))}
-    aliases = [*_ALIASES] if "no_duplication" in guarantees else []
-    _check_names("--promises", promises, "guarantee", [*guarantees, *aliases])
 
 
 def _resolve_processes(
     files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest
 ) -> ClassifyRequest:
     """Settle which processes exist, and expand the globs of `--crashed` and `--senders`."""
-    if not request.is_recorded:
+    if not request.is_recorded:  # A `testing.Recorder` knows its processes and keys.
         consumers.admit_sources(files, extractor, request)
         _check_unused(files, extractor, request)
     crashed = consumers.select_processes("--crashed", request.crashed, extractor.processes)
@@ -337,37 +277,20 @@ def _resolve_processes(
     return replace(request, crashed=crashed, senders=senders)
 
 
-def _expand_aliases(
-    request: ClassifyRequest, extractor: Extractor
-) -> tuple[ClassifyRequest, Mapping[str, Sequence[str]]]:
-    """Return the request without promises such as `exactly_once`, and what each of those meant."""
-    sequences = extractor.sequences.get("broadcast", {})
-    has_crashed_sender = any(inputs_of(sequences.get(process, ())) for process in request.crashed)
-    meanings = _ALIASES_AFTER_CRASH if has_crashed_sender else _ALIASES
-    used = {name: meanings[name] for name in request.promises if name in meanings}
-    return replace(request, promises=_expanded(request.promises, meanings)), used
-
-
-def _expanded(promises: Iterable[str], aliases: Mapping[str, Sequence[str]]) -> tuple[str, ...]:
-    names = (name for promise in promises for name in aliases.get(promise, (promise,)))
-    return tuple(dict.fromkeys(names))
-
-
 def _expand_history(
     files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
-) -> ClassifyRequest:
-    """Turn the calls of a broadcast history into events; return the request with its crashes."""
+) -> list[str]:
+    """Turn the calls of a broadcast history into events; return who must count as crashed."""
     history = next((file for file in files if file.is_history), None)
     if history and len(files) > 1 and "broadcast" in history.names():
         raise ConfigError(UnknownKey(f"`{history.path}` is a whole run", "classify it alone"))
     if history and len(files) == 1:
         names = sorted({*history.names()})
-        _check_names("--broadcast", request.broadcast, "call", names)
-        _check_names("--deliver", request.deliver, "call", names)
+        check_names("--broadcast", request.broadcast, "call", names)
+        check_names("--deliver", request.deliver, "call", names)
         if request.broadcast or request.deliver or ("broadcast" in names and not request.mapping):
-            lost = expand_calls(history, extractor, request)
-            request = replace(request, crashed=(*request.crashed, *lost))
-    return request
+            return expand_calls(history, extractor, request)
+    return []
 
 
 def _check_unused(files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest) -> None:
@@ -380,33 +303,3 @@ def _check_unused(files: Sequence[LogFile], extractor: Extractor, request: Class
     if not parts and (request.groups or request.subscriptions):
         claim = "--group and --subscribe do not apply to consensus"
         files[0].assume(Assumption(claim, "omit them, or use --senders", is_warning=True))
-
-
-def _exit_code(histories: Sequence[History], promises: Collection[str]) -> ExitCode:
-    """Pass only a log that has an output, and no promise that is violated, vacuous or misread.
-
-    An `outstanding` promise passes here.  `assumptions.undecided` makes it stop `--strict`.
-    """
-    promised = {
-        history.guarantees[name].verdict
-        for history in histories
-        for name in history.guarantees.keys() & promises
-    }
-    if "violated" in promised:
-        return ExitCode.SAFETY
-    if any(each.misreading and each.guarantees.keys() & promises for each in histories):
-        return ExitCode.UNREACHED
-    has_output = any(_has_output(history) for history in histories)
-    return ExitCode.HOLDS if has_output and "vacuous" not in promised else ExitCode.UNREACHED
-
-
-def _has_output(history: History) -> bool:
-    # This guarantee is vacuous if there is no delivery or no decision, or if copies are numbered.
-    once = history.guarantees["integrity" if history.kind == "consensus" else "no_duplication"]
-    return once.verdict != "vacuous" or once.reason == EQUAL_MESSAGES
-
-
-def _check_names(option: str, names: Sequence[str], what: str, known: list[str]) -> None:
-    for name in names:
-        if name not in known:
-            raise unknown_name(option, name, what, known)

@@ -42,7 +42,7 @@ from modelcheck.conformance.guarantees.run import (
 def judge_consensus(run: Run) -> dict[str, Judgement]:
     """Return the verdict on each guarantee, which must hold in every instance.
 
-    Every run must give all the names, even an empty one, from which `command._check_promises`
+    Every run must give all the names, even an empty one, from which `promises.check_known`
     learns the valid `--promises`.  `claims/histories.py` looks up verdicts by the names of the
     claims in `modelcheck/guarantees/consensus.py`, so the two must agree.
     """

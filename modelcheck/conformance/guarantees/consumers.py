@@ -16,7 +16,7 @@ from modelcheck.conformance.guarantees.errors import (
     unknown_name,
 )
 from modelcheck.conformance.guarantees.extraction import Extractor, process_patterns
-from modelcheck.conformance.guarantees.run import Group, Run, Sequences
+from modelcheck.conformance.guarantees.run import Group, Parts, Run, Sequences
 from modelcheck.conformance.logs.files import try_read
 from modelcheck.conformance.logs.keys import PID_MARKERS, leaves
 from modelcheck.conformance.logs.pids import replace_pid
@@ -158,9 +158,10 @@ def check_process_key(
                 raise ConfigError(UnknownName(option, pattern, "process", advice))
 
 
-def with_consumers(run: Run, extractor: Extractor, request: ClassifyRequest) -> Run:
-    """Return `run`, which has no events yet, with groups and subscriptions.
+def with_consumers(run: Run, extractor: Extractor, request: ClassifyRequest) -> tuple[Run, Parts]:
+    """Return `run`, which has no events yet, with groups and subscriptions; and the events for it.
 
+    In these events, a process `p` that is in several groups has become `a/p`, `b/p` and so on.
     Raises: `ConfigError` for an unknown name, or a process whose group is ambiguous.
     """
     memberships = {name: {*extractor.groups.get(name, ())} for name in sorted(extractor.processes)}
@@ -170,12 +171,13 @@ def with_consumers(run: Run, extractor: Extractor, request: ClassifyRequest) -> 
     # A destination that logs nothing and has the name of a group is that group.
     for group in set[str]().union(*memberships.values()) - extractor.authors:
         memberships.pop(group, None)
+    parts = {key: dict(part) for key, part in extractor.parts["broadcast"].items()}
     groups: dict[Hashable, Group] = {}
     named: defaultdict[str, set[str]] = defaultdict(set)
     for process, names in memberships.items():
         members = dict.fromkeys(names, process)
         if len(names) > 1:
-            members = _separate(process, sorted(names), extractor)
+            members = _separate(process, sorted(names), parts)
         named[process].update(members.values() or [process])
         for group, member in members.items():
             groups[member] = Group(group)
@@ -204,13 +206,13 @@ def with_consumers(run: Run, extractor: Extractor, request: ClassifyRequest) -> 
     }
     sequences: Sequences = {process: [] for process in processes}
     run = replace(run, skips_sender="no-self-delivery" in request.allow)
-    return replace(run, sequences=sequences, crashed=crashed, groups=groups, route=route)
+    return replace(run, sequences=sequences, crashed=crashed, groups=groups, route=route), parts
 
 
-def _separate(process: str, groups: list[str], extractor: Extractor) -> dict[str, str]:
+def _separate(process: str, groups: list[str], parts: Parts) -> dict[str, str]:
     """Make a process one member of each group that its deliveries name; return these by group."""
     members = {group: f"{group}/{process}" for group in groups}
-    for part in extractor.parts["broadcast"].values():
+    for part in parts.values():
         for event in part.pop(process, ()):
             if event.group is None:
                 raise ConfigError(AmbiguousGroup(process, quote_names(groups)))

@@ -20,6 +20,7 @@ from modelcheck.conformance.guarantees.run import (
     ORDERS,
     TOTAL_ORDERS,
     Event,
+    Parts,
     Run,
     Sequences,
     all_events,
@@ -261,6 +262,7 @@ def find_remark(
 
 def find_misreadings(
     kind: str,
+    parts: Parts,
     events: Sequence[Event],
     run: Run,
     extractor: Extractor,
@@ -272,7 +274,6 @@ def find_misreadings(
 
     `is_matched` says that every output is known to have an input in its part.
     """
-    parts = extractor.parts[kind]
     splits = {key: next(iter(part.values()))[0] for key, part in parts.items()}
     instances = {event.instance: event for event in events if event.instance is not None}
     for name, keys in ((extractor.split, splits), ("instance", instances)):

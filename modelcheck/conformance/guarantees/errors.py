@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Final
 
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
@@ -71,3 +72,10 @@ def unknown_name(option: str, name: str, what: str, known: list[str]) -> ConfigE
     """Return the error for a name that is not among the `known` ones."""
     advice = did_you_mean(name, known) or name_one_of(known)
     return ConfigError(UnknownName(option, name, what, advice))
+
+
+def check_names(option: str, names: Sequence[str], what: str, known: list[str]) -> None:
+    """Raise `ConfigError` for the first of an option's `names` that is not `known`."""
+    for name in names:
+        if name not in known:
+            raise unknown_name(option, name, what, known)

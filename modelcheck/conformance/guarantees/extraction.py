@@ -415,6 +415,14 @@ class Extractor:
             raise wrong_value(entry, key or "topic", "null", "the name of a topic")
         return topic
 
+    def unknown_events(self) -> list[str]:
+        """Return the logged names that `extract` has passed over without being told to."""
+        return [name for name in self.ignored if not (self.event_of(name) or self.skips(name))]
+
+    def idle_processes(self) -> set[str]:
+        """Return the processes that have a line or a file, but no extracted event."""
+        return self.authors - self.homes.keys()
+
     def skips(self, name: str) -> bool:
         return matches_any(name, self._patterns) or matches_any(name.strip(), self._patterns)
 

@@ -34,11 +34,13 @@ ORDERS: Final = (*SENDER_ORDERS, *TOTAL_ORDERS)
 EQUAL_MESSAGES: Final = "equal messages cannot be told apart"
 """The `Judgement.reason` of a guarantee that `identifiers.number_copies` leaves undecided.
 
-`command._has_output` compares reasons with it, to tell such a log from one without deliveries.
+`promises._has_output` compares reasons with it, to tell such a log from one without deliveries.
 """
 
 Process: TypeAlias = Hashable
 Sequences: TypeAlias = dict[Process, list["Event"]]
+Parts: TypeAlias = Mapping[Hashable, Sequences]
+"""The events for each value of `--split`.  A log that is not split has the one part `None`."""
 Verdict: TypeAlias = Literal["holds", "violated", "outstanding", "vacuous"]
 """See `Judgement`."""
 Destinations: TypeAlias = frozenset[Process] | None
