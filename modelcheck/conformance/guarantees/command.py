@@ -3,7 +3,7 @@
 The command line and the API call `classify_logs`; `testing.Recorder` enters at `classify_files`.
 A line such as `INFO got 7` in `b.log`, with `--deliver 'got {message}'`, passes these stages:
 
-    reading.py       an `Entry` of the process `b`, named `deliver`, with the field `message`
+    reader.py        an `Entry` of the process `b`, named `deliver`, with the field `message`
     identifiers.py   the same entry, with the final ID of its message
     extraction.py    an `Event` in the sequence of `b`
     history.py       a `History`, with the verdict on each guarantee
@@ -41,7 +41,7 @@ from modelcheck.conformance.guarantees import (
     consumers,
     identifiers,
     promises,
-    reading,
+    reader,
     unread_keys,
 )
 from modelcheck.conformance.guarantees.errors import check_names, unknown_name
@@ -162,7 +162,7 @@ def _paused_gc(*, collects_young: bool) -> Generator[None]:
 
 
 def _classify(request: ClassifyRequest, extractor: Extractor, start: float) -> LogClassification:
-    log = reading.read_files(request, settings=extractor.log, used_keys={*extractor.used_keys()})
+    log = reader.read_files(request, settings=extractor.log, used_keys={*extractor.used_keys()})
     extractor.discarded = log.discarded
     result = classify_files(log.files, request, extractor)
     # The extractor is part of a cycle, so the collector would scan its events when it resumes.

@@ -178,7 +178,7 @@ def retries(
 ) -> Assumption | None:
     """Return what a pass assumes if a broadcast is repeated, which the caller finds out later.
 
-    It assumes nothing if the keys of `--attempt-key`, and no others, tell all attempts apart.
+    It assumes nothing if the keys of `--attempt-key`, and no others, distinguish all attempts.
     """
     claim = "a repeated ID is a retry"
     if not (request.strict or request.attempt_keys):  # The text report would not show the advice.

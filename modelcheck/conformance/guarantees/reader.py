@@ -88,7 +88,7 @@ def read_files(
     )
     if is_by_role:
         _assign_roles(files, request.senders)
-    if keys.process_key is None:  # If all files log one PID, their names may tell them apart.
+    if keys.process_key is None:  # If all files log one PID, their names may distinguish them.
         consumers.prefer_named_files(files, request)
     if is_transcript:
         identifiers.add_own_broadcasts(files)
