@@ -413,10 +413,33 @@ def test_a_wildcard_does_not_swallow_a_negation(mc_classify: Classify, pattern: 
     assert mc_classify(options, worker=f"{taken};order was processed 2")[0] == 0
 
 
-def test_a_leading_capture_of_several_words_is_rejected_with_a_dotted_key(
-    mc_classify: Classify,
+def test_a_key_that_contains_the_verb_does_not_hide_a_negation(mc_classify: Classify) -> None:
+    patterns = "--broadcast 'sent order {message}' --deliver '{process} * process {message}'"
+    taken = "worker did process 1;worker did not process 2"
+    assert mc_classify(f"{patterns} {QUEUE}", shop=SENT, worker=taken)[0] == 12
+
+
+@pytest.mark.parametrize(
+    ("lead", "text"),
+    [
+        ("retry=*", "retry=never"),
+        ("*", "queue retry-never"),
+        ("[*]", "[never]"),
+        ("cached: *,", "cached: not yet,"),
+        ("* seen,", "already seen,"),
+    ],
+)
+def test_a_negation_of_something_else_leaves_the_event(
+    mc_classify: Classify, lead: str, text: str
 ) -> None:
-    code, output = mc_classify(
-        "--deliver '{a.b...} done' --message-key a.b", worker="x1 7 done;x2 7 done"
-    )
-    assert (code, "does not delimit" in output) == (2, True)
+    options = f"--broadcast 'sent order {{message}}' --deliver '{lead} processed {{message}}'"
+    taken = f"{text} processed 1;{text} processed 2"
+    assert mc_classify(f"{options} {QUEUE}", shop=SENT, worker=taken)[0] == 0
+    assert mc_classify(f"{options} {QUEUE}", worker=f"{taken};{text} processed 2")[0] == 12
+
+
+def test_a_leading_capture_with_a_dotted_key_takes_one_word(mc_classify: Classify) -> None:
+    patterns = "--broadcast 'sent order {a.b}' --deliver '{a.b...} done' --message-key a.b"
+    options = f"{patterns} {QUEUE} --strict"
+    assert mc_classify(options, shop=SENT, worker="1 done;2 done")[0] == 0
+    assert mc_classify(options, worker="x1 1 done;x2 2 done")[0] == 14

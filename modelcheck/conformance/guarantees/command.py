@@ -244,7 +244,7 @@ def _prepare_entries(
 def _extract_events(
     files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
 ) -> tuple[LineEvidence, list[Assumption]]:
-    """Extract the events, and return the signs of misreading and the doubts in what they omit."""
+    """Extract the events.  Return the signs of misreading, and the doubts about unread text."""
     # These need the other keys of the entries, which `extract` frees to save memory.
     consumers.check_process_key(files, extractor, request)
     evidence = collect_evidence(files, extractor, request)

@@ -161,7 +161,7 @@ def _may_hide_gap(log: SplitLog) -> bool:
     # Iterating over `lost` gives its senders.  The result has each sender's messages up to its
     # last delivered one, whether or not the sender crashed.
     overtaken = partitions.accepted_messages(log.unsplit, senders=lost)
-    # A message matters if somebody must deliver it.  `route` gives them, or `None` for all.
+    # `route` gives the processes that must deliver a message, or `None` if all must.
     return any(
         log.run.route(event.to, event.topic) != frozenset()
         for event in all_events(lost)

@@ -74,8 +74,7 @@ def rejection(template: Template, match: re.Match[str], start: int, *, is_record
     captures = [*template.captures(match).values()]
     if template.text.endswith("...}"):  # The rest of the line is payload, whatever it says.
         captures = captures[:-1]
-    wildcards = map(str.strip, template.wildcards_before_stem(match))
-    if any(map(_NEGATION.search, (lead, *wildcards, *captures))):
+    if any(map(_NEGATION.search, (lead, template.words_before_verb(match), *captures))):
         return "it has a negation; if it is the event, put those words in the pattern"
     if not template.keys:
         # A record may have the ID in another key.  In text, it can only be among the arguments.

@@ -64,8 +64,13 @@ _VERBS: Final = {
 Besides wording advice, they select `Template.stem`, and so affect which lines are near misses.
 """
 _PLACEHOLDER: Final = re.compile(r"(\{[\w.]*\}|\*)")
-_UNDELIMITED: Final = re.compile(r"^\{[\w.]*\.{3}\}.|\.{3}\}\s*[*{]")
-"""A `{key...}` that starts a pattern, or that another placeholder follows."""
+_UNDELIMITED: Final = re.compile(r"^\{\w*\.{3}\}.|\.{3}\}\s*[*{]")
+"""A `{key...}` that starts a pattern, or that another placeholder follows.
+
+A leading `{a.b...}` with a dotted key is accepted for compatibility.  It captures one word.
+"""
+_ENDS_IN_VALUE: Final = re.compile(r"[=/.@-]\w+\s*$")
+"""The last word is part of a pair or a name, as in `retry=never` or `retry-never`."""
 _FIRST_VALUE: Final = r"""(?<![^\s:"])("[^"\s]*"|[^\s"]+?)"""
 """A capture that starts a pattern is one word, or it would take the logger's prefix."""
 _LAST_VALUE: Final = (
@@ -96,6 +101,8 @@ class Template:
 
     The longest literal serves patterns whose verb is not in `_VERBS`, as in other languages.
     """
+    verb_wildcard: int | None
+    """The number of the group of a `*` directly before the verb, as in `* got {message}`."""
 
     def search(self, text: str) -> re.Match[str] | None:
         # A leading capture would take all of `INFO:root:7` for one word.
@@ -112,10 +119,12 @@ class Template:
         """Return the text of each `*`."""
         return [text for key, text in zip(self.keys, match.groups(), strict=True) if not key]
 
-    def wildcards_before_stem(self, match: re.Match[str]) -> list[str]:
-        """Return the text of each `*` that could negate the stem, as in `* got {message}`."""
-        before_stem, _, _ = self.text.lower().partition(self.stem)
-        return self.wildcards(match)[: before_stem.count("*")]
+    def words_before_verb(self, match: re.Match[str]) -> str:
+        """Return the text of the `*` that could negate the verb, or "" if there is none."""
+        group = self.verb_wildcard
+        if group is None or _ENDS_IN_VALUE.search(match.string, 0, match.end(group)):
+            return ""
+        return match[group].strip()
 
     def delimits(self, key: str) -> bool:
         """Return whether the pattern marks both ends of a capture, which may then have spaces."""
@@ -147,7 +156,23 @@ def compile_pattern(event: str, text: str) -> Template:
 
     stem = next((phrase for phrase in phrases if re.search(_VERBS[event], phrase)), phrases[0])
     near = re.compile(f"{_phrase_regex(stem)}|{_phrase_regex(max(phrases, key=len))}")
-    return Template(event, text, re.compile(regex, re.IGNORECASE), tuple(keys), stem, near)
+    compiled = re.compile(regex, re.IGNORECASE)
+    verb_wildcard = _find_verb_wildcard(event, text, stem)
+    return Template(event, text, compiled, tuple(keys), stem, near, verb_wildcard)
+
+
+def _find_verb_wildcard(event: str, text: str, stem: str) -> int | None:
+    """Return the group of a `*` that only white space separates from the verb.
+
+    Any other `*` is about something else: `* seen, processed {message}` must take the line
+    `already seen, processed 7`, or a duplicate would pass.  So the stem must be one word, or one
+    clause that starts with a known verb.
+    """
+    starts_with_verb = re.fullmatch(rf"(?:be |been )?(?:\w+|(?:{_VERBS[event]})[\w ]*)\W*", stem)
+    up_to_wildcard = re.match(rf".*?\*(?=\s*{re.escape(stem)})", text.lower())
+    if starts_with_verb and up_to_wildcard:
+        return len(_PLACEHOLDER.findall(up_to_wildcard[0]))
+    return None
 
 
 def _check_pattern(event: str, text: str, keys: list[str], phrases: list[str]) -> None:
