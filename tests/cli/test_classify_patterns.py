@@ -403,3 +403,43 @@ def test_a_pattern_without_events_is_told_where_its_text_is(
     code, output = mc_classify(options, a=f"started;{line}")
     assert (code, "a.log:2" in output, reason in output) == (2, True, True), output
     assert "matches no line" not in output
+
+
+@pytest.mark.parametrize("pattern", ["* processed {message}", "order *processed {message}"])
+def test_a_wildcard_does_not_swallow_a_negation(mc_classify: Classify, pattern: str) -> None:
+    options = f"--broadcast 'sent order {{message}}' --deliver '{pattern}' {QUEUE}"
+    taken = "order was processed 1;order was not processed 2"
+    assert mc_classify(options, shop=SENT, worker=taken)[0] == 12
+    assert mc_classify(options, worker=f"{taken};order was processed 2")[0] == 0
+
+
+def test_a_key_that_contains_the_verb_does_not_hide_a_negation(mc_classify: Classify) -> None:
+    patterns = "--broadcast 'sent order {message}' --deliver '{process} * process {message}'"
+    taken = "worker did process 1;worker did not process 2"
+    assert mc_classify(f"{patterns} {QUEUE}", shop=SENT, worker=taken)[0] == 12
+
+
+@pytest.mark.parametrize(
+    ("lead", "text"),
+    [
+        ("retry=*", "retry=never"),
+        ("*", "queue retry-never"),
+        ("[*]", "[never]"),
+        ("cached: *,", "cached: not yet,"),
+        ("* seen,", "already seen,"),
+    ],
+)
+def test_a_negation_of_something_else_leaves_the_event(
+    mc_classify: Classify, lead: str, text: str
+) -> None:
+    options = f"--broadcast 'sent order {{message}}' --deliver '{lead} processed {{message}}'"
+    taken = f"{text} processed 1;{text} processed 2"
+    assert mc_classify(f"{options} {QUEUE}", shop=SENT, worker=taken)[0] == 0
+    assert mc_classify(f"{options} {QUEUE}", worker=f"{taken};{text} processed 2")[0] == 12
+
+
+def test_a_leading_capture_with_a_dotted_key_takes_one_word(mc_classify: Classify) -> None:
+    patterns = "--broadcast 'sent order {a.b}' --deliver '{a.b...} done' --message-key a.b"
+    options = f"{patterns} {QUEUE} --strict"
+    assert mc_classify(options, shop=SENT, worker="1 done;2 done")[0] == 0
+    assert mc_classify(options, worker="x1 1 done;x2 2 done")[0] == 14

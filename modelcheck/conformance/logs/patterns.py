@@ -65,7 +65,12 @@ Besides wording advice, they select `Template.stem`, and so affect which lines a
 """
 _PLACEHOLDER: Final = re.compile(r"(\{[\w.]*\}|\*)")
 _UNDELIMITED: Final = re.compile(r"^\{\w*\.{3}\}.|\.{3}\}\s*[*{]")
-"""A `{key...}` that starts a pattern, or that another placeholder follows."""
+"""A `{key...}` that starts a pattern, or that another placeholder follows.
+
+A leading `{a.b...}` with a dotted key is accepted for compatibility.  It captures one word.
+"""
+_ENDS_IN_VALUE: Final = re.compile(r"[=/.@-]\w+\s*$")
+"""The last word is part of a pair or a name, as in `retry=never` or `retry-never`."""
 _FIRST_VALUE: Final = r"""(?<![^\s:"])("[^"\s]*"|[^\s"]+?)"""
 """A capture that starts a pattern is one word, or it would take the logger's prefix."""
 _LAST_VALUE: Final = (
@@ -96,6 +101,8 @@ class Template:
 
     The longest literal serves patterns whose verb is not in `_VERBS`, as in other languages.
     """
+    verb_wildcard: int | None
+    """The number of the group of a `*` directly before the verb, as in `* got {message}`."""
 
     def search(self, text: str) -> re.Match[str] | None:
         # A leading capture would take all of `INFO:root:7` for one word.
@@ -111,6 +118,13 @@ class Template:
     def wildcards(self, match: re.Match[str]) -> list[str]:
         """Return the text of each `*`."""
         return [text for key, text in zip(self.keys, match.groups(), strict=True) if not key]
+
+    def words_before_verb(self, match: re.Match[str]) -> str:
+        """Return the text of the `*` that could negate the verb, or "" if there is none."""
+        group = self.verb_wildcard
+        if group is None or _ENDS_IN_VALUE.search(match.string, 0, match.end(group)):
+            return ""
+        return match[group].strip()
 
     def delimits(self, key: str) -> bool:
         """Return whether the pattern marks both ends of a capture, which may then have spaces."""
@@ -142,7 +156,23 @@ def compile_pattern(event: str, text: str) -> Template:
 
     stem = next((phrase for phrase in phrases if re.search(_VERBS[event], phrase)), phrases[0])
     near = re.compile(f"{_phrase_regex(stem)}|{_phrase_regex(max(phrases, key=len))}")
-    return Template(event, text, re.compile(regex, re.IGNORECASE), tuple(keys), stem, near)
+    compiled = re.compile(regex, re.IGNORECASE)
+    verb_wildcard = _find_verb_wildcard(event, text, stem)
+    return Template(event, text, compiled, tuple(keys), stem, near, verb_wildcard)
+
+
+def _find_verb_wildcard(event: str, text: str, stem: str) -> int | None:
+    """Return the group of a `*` that only white space separates from the verb.
+
+    Any other `*` is about something else: `* seen, processed {message}` must take the line
+    `already seen, processed 7`, or a duplicate would pass.  So the stem must be one word, or one
+    clause that starts with a known verb.
+    """
+    starts_with_verb = re.fullmatch(rf"(?:be |been )?(?:\w+|(?:{_VERBS[event]})[\w ]*)\W*", stem)
+    up_to_wildcard = re.match(rf".*?\*(?=\s*{re.escape(stem)})", text.lower())
+    if starts_with_verb and up_to_wildcard:
+        return len(_PLACEHOLDER.findall(up_to_wildcard[0]))
+    return None
 
 
 def _check_pattern(event: str, text: str, keys: list[str], phrases: list[str]) -> None:
@@ -164,7 +194,7 @@ def _body_regex(literals: list[str], keys: list[str], *, takes_rest: bool) -> st
 
     There is one more literal than keys, and `takes_rest` says that the pattern ends in `{key...}`.
     Between two literals, `{key}` and `{key...}` give the same group; it is
-    `templates._check_identifier` that rejects an ID of several words in the former.
+    `match_checks._check_identifier` that rejects an ID of several words in the former.
     """
     regex, *following = (
         r"\s+".join(map(re.escape, re.split(r"\s+", literal))) for literal in literals
@@ -200,8 +230,8 @@ def _phrase_regex(phrase: str) -> str:
 def shape(message: str) -> str:
     """Return what the lines of one logging call share: `got * in *` for `got 7 in 3ms ok=1`.
 
-    `templates.py` compares shapes to decide whether two matches are the same event, so masking more
-    here makes it accept more lines.
+    `match_checks.py` compares shapes to decide whether two matches are the same event, so masking
+    more here makes it accept more lines.
     """
     return VARIABLE.sub("*", ARGUMENTS.split(message, 1)[0]).strip(" \t.,;:|-")
 
