@@ -453,3 +453,12 @@ def test_a_global_behind_an_indirect_import_is_watched(check: Check, body: str) 
     library = f"import held.other\ndef seen():\n  {body}"
     step = "lib.seen().add(len(lib.seen()))"
     assert "MC402" in check(library, "self.x = 0", step, "len(lib.seen()) < 1000")
+
+
+@pytest.mark.parametrize("argument", ["[]", "box=[]"])
+def test_the_arguments_of_a_partial_method_are_watched(check: Check, argument: str) -> None:
+    library = (
+        "import functools\nclass It:\n  def _get(self, box): return box\n"
+        f"  get = functools.partialmethod(_get, {argument})"
+    )
+    assert "MC402" in check(library, "self.x = 0", "lib.It().get()[:] = [1]", "not lib.It().get()")

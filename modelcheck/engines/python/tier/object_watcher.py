@@ -77,8 +77,8 @@ _INERT_PACKAGES: Final = frozenset(
 )
 """Their objects are declarations or values, or only receive output."""
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
-_WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher")
-"""The attributes in which `_WRAPPERS` and `singledispatchmethod` keep their functions."""
+_WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher", "args", "keywords")
+"""The attributes in which `_WRAPPERS` and `singledispatchmethod` keep functions and arguments."""
 _WRAPPING_MODULES: Final = ("functools", "dataclasses", "reprlib", "modelcheck.runtime.caches")
 """The wrappers that they make have no state that a spec can see, or it is monitored."""
 _CONTAINERS: Final = (dict, list, set, deque, bytearray)
