@@ -462,3 +462,8 @@ def test_the_arguments_of_a_partial_method_are_watched(check: Check, argument: s
         f"  get = functools.partialmethod(_get, {argument})"
     )
     assert "MC402" in check(library, "self.x = 0", "lib.It().get()[:] = [1]", "not lib.It().get()")
+
+
+def test_a_deleted_class_attribute_that_was_none_is_restored(check: Check) -> None:
+    library = "class It: mark = None\ndef drop():\n  if hasattr(It, 'mark'): del It.mark"
+    assert "MC402" in check(library, "self.x = 0", "lib.drop()", "hasattr(lib.It, 'mark')")

@@ -229,7 +229,7 @@ class ShallowCopies:
                 for key in live.keys() - copy.keys():
                     delattr(owner, key)
                 for key, value in copy.items():
-                    if live.get(key) is not value:
+                    if live.get(key, _MISSING) is not value:
                         setattr(owner, key, value)
             elif _identities(live) != _identities(copy):
                 live.clear()
