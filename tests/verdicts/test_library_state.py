@@ -467,3 +467,12 @@ def test_the_arguments_of_a_partial_method_are_watched(check: Check, argument: s
 def test_a_deleted_class_attribute_that_was_none_is_restored(check: Check) -> None:
     library = "class It: mark = None\ndef drop():\n  if hasattr(It, 'mark'): del It.mark"
     assert "MC402" in check(library, "self.x = 0", "lib.drop()", "hasattr(lib.It, 'mark')")
+
+
+def test_the_order_of_a_dict_that_was_empty_is_watched(check: Check) -> None:
+    library = (
+        "turns = {}\ndef fill(): turns.update({0: 0, 1: 0})\n"
+        "def rotate():\n  if turns: turns[0] = turns.pop(0)\n"
+        "def first(): return next(iter(turns), 0)"
+    )
+    assert "MC402" in check(library, "self.x = 0; lib.fill()", "lib.rotate()", "lib.first() == 0")

@@ -138,6 +138,8 @@ class ShallowCopies:
 
         Only the changes that these probes show can be undone, by restoring the container.
         """
+        self._ordered: set[int] = set()
+        """The indexes of the dicts whose order is probed."""
         self.is_empty = True
         """Whether no container is watched.  Probes do not count."""
 
@@ -151,6 +153,7 @@ class ShallowCopies:
         self._sources.append(_Source(owner, name, is_namespace))
         self._live.append(live)
         self.is_empty = False
+        self._probe_order(len(self._live) - 1)
         first_probe = len(self._probes)
         # An item with its own `__eq__` could be replaced unnoticed, so its identity is probed.
         if is_namespace:
@@ -158,15 +161,23 @@ class ShallowCopies:
                 if _has_own_eq(live[key]) and not is_special(key):
                     self.probe(name + key, lambda key=key: id(live.get(key)))
         else:
-            has_one_order = type(live) in (dict, defaultdict) and len(live) <= 1
-            if is_a(live, (dict, MappingProxyType)) and live is owner and not has_one_order:
-                self.probe(name, partial(list, live))  # `==` ignores the order
             items = _items(live)  # a live view, not a copy
             if any(map(_has_own_eq, items)):
                 collect = set if is_a(live, set) else list
                 self.probe(name, lambda: collect(map(id, items)))
         new_probes = range(first_probe, len(self._probes))
         self._probed |= dict.fromkeys(new_probes, len(self._live) - 1)
+
+    def _probe_order(self, index: int) -> None:
+        """Watch the order of a dict, which `==` ignores, once it has several entries."""
+        live, (owner, name, is_namespace) = self._live[index], self._sources[index]
+        if is_namespace or live is not owner or index in self._ordered:
+            return
+        has_one_order = type(live) in (dict, defaultdict) and len(live) <= 1
+        if is_a(live, (dict, MappingProxyType)) and not has_one_order:
+            self._ordered.add(index)
+            self._probed[len(self._probes)] = index
+            self.probe(name, partial(list, live))
 
     def probe(self, name: str, observe: Callable[[], object]) -> None:
         """Watch the result of a function."""
@@ -298,6 +309,7 @@ class VersionedCopies(ShallowCopies):
             _, name, is_namespace = self._sources[index]
             self._originals.setdefault(index, copy)
             self._copies[index] = live.copy()
+            self._probe_order(index)
             known = {*map(id, _items(copy))}
             if is_namespace:
                 named = [(live[key], name + key) for key in live if not is_special(key)]
@@ -385,7 +397,7 @@ class VersionedCopies(ShallowCopies):
     def queue_version(self) -> None:
         """Queue the current version for the audit, unless it is a known one."""
         version = self.version()
-        if any(are_equal(version, known) for known in self.first_versions):
+        if any(_is_same_version(version, known) for known in self.first_versions):
             return
         # The runs of an audit make versions too, which other orders of steps would reach.  Those
         # are queued only while `first_versions` has room, so an audit cannot feed itself forever.
@@ -400,6 +412,13 @@ class VersionedCopies(ShallowCopies):
         for index, original in self._originals.items():
             self._copies[index] = version.get(index, original)
         self._write_back(self._originals)
+
+
+def _is_same_version(first: Version, second: Version) -> bool:
+    """Return whether the containers are equal, and also have their items in the same order."""
+    return are_equal(first, second) and are_equal(
+        [*map(list, first.values())], [*map(list, second.values())]
+    )
 
 
 def _harmful_change(source: _Source, live: PyObject, copy: PyObject) -> str | None:
