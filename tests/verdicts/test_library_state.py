@@ -476,3 +476,22 @@ def test_the_order_of_a_dict_that_was_empty_is_watched(check: Check) -> None:
         "def first(): return next(iter(turns), 0)"
     )
     assert "MC402" in check(library, "self.x = 0; lib.fill()", "lib.rotate()", "lib.first() == 0")
+
+
+@pytest.mark.parametrize("name", ["late", "tabnanny"])  # Python has a `tabnanny` too.
+@pytest.mark.parametrize("top", ["", "import {}"])
+def test_the_only_library_is_watched_whatever_its_name_and_wherever_it_is_imported(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, top: str
+) -> None:
+    (tmp_path / f"{name}.py").write_text("SEEN = set()")
+    monkeypatch.syspath_prepend(tmp_path)
+    local = "" if top else f"import {name}; "
+    claim = f"@invariant;;def c(self): {local}return not {name}.SEEN"
+    spec = spec_with("self.x = 0", f"{local}{name}.SEEN.add(1)", claim, top.format(name))
+    (path := tmp_path / "spec.py").write_text(PRELUDE + spec)
+    try:
+        with pytest.raises(SpecError) as raised:
+            explore(build_program(declare(load_spec_file(path, {}), "S")), Options(Limits()))
+    finally:
+        sys.modules.pop(name, None)
+    assert raised.value.diagnostics[0].code == "MC402"

@@ -548,7 +548,7 @@ class GlobalsSnapshot:
         # After a change, the groups stay active, so that `changed` and `restore` still cover them.
         if name is None and len(self._active) > 1:  # Stop watching the cached values.
             self._active = {self._globals: None}
-        if self.library.is_empty:
+        if self.library.is_empty and len(sys.modules) == self._module_count:
             return name
         if not self._is_library_checked:
             self.absorb_library_changes()

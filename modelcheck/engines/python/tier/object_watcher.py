@@ -49,7 +49,7 @@ from modelcheck.engines.python.tier.shallow_copies import (
 )
 from modelcheck.lang import Map
 from modelcheck.lang.lazy_annotations import is_annotate_function
-from modelcheck.lang.order import class_of, is_a
+from modelcheck.lang.order import class_of, is_a, is_standard_namespace
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.description import OUTPUT_PACKAGES, SpecDescription
 from modelcheck.runtime.structure import (
@@ -272,7 +272,11 @@ class ObjectWatcher:
 def _is_trusted(module: object) -> bool:
     """Return whether a module's name is that of Python's own or of an inert package."""
     package = str(module).partition(".")[0]
-    return package in sys.stdlib_module_names or package in _INERT_PACKAGES
+    if package not in sys.stdlib_module_names:
+        return package in _INERT_PACKAGES
+    # A step may have imported the user's own `sched.py`.
+    namespace = getattr(sys.modules.get(package), "__dict__", {"__name__": package})
+    return is_standard_namespace(namespace)
 
 
 def _cached_values(function: PyObject, known: int = 0) -> list[Named]:
