@@ -495,3 +495,13 @@ def test_the_only_library_is_watched_whatever_its_name_and_wherever_it_is_import
     finally:
         sys.modules.pop(name, None)
     assert raised.value.diagnostics[0].code == "MC402"
+
+
+@pytest.mark.parametrize("check", ["src"], indirect=True)
+def test_nondeterminism_beside_a_loop_over_a_set_blames_its_own_action(
+    check: Check, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Python's own modules are not watched.  Only the second and third runs differ from the first.
+    monkeypatch.setattr(sys, "draws", iter([0, 1, 2]), raising=False)
+    draw = "@action;;def draw(self): self.x = len(list({1, 2})) + next(lib.sys.draws, 0)"
+    assert "`draw()`" in check("import sys", "self.x = 0", "pass", extra=draw)

@@ -579,16 +579,19 @@ class MethodRunner:
         raise SpecError(errors.DroppedDictOrder(callee.describe(labels), span=span))
 
     def reject_nondeterminism(
-        self, state: InternedState | None, transitions: list[Transition]
+        self,
+        state: InternedState | None,
+        transitions: list[Transition],
+        repeat: Callable[[], list[Transition]],
     ) -> NoReturn:
-        """Reject the spec because another expansion of a state differs from `transitions`."""
+        """Reject the spec because `repeat`, which should give `transitions` again, has not."""
         # These two causes have more precise diagnostics.
         observe = partial(self._observe, state, self.selection)
         self.cache_audit.check(SUCCESSORS, observe)
         self._address_audit.check(state, observe)
         differing: list[Transition] = []
         for _ in range(_MAX_ATTEMPTS):
-            again = self.expand(state)
+            again = repeat()
             differing = comparison.differing(transitions, again, comparison.comparable)
             if differing:
                 self._check_redefined_classes(differing[0], again)
@@ -642,17 +645,17 @@ class MethodRunner:
             self.needs_mirrors = True
             self.slow_modes.setdefault(SlowMode.MIRRORS, callee.method.span)
             return
+
+        def repeat() -> list[Transition]:
+            again: list[Transition] = []
+            self.run_choices(callee, binding, state, again, recording)
+            return again
+
         # Blame the order only if the canonical order gives the same result twice.
-        again: list[Transition] = []
-        self.run_choices(callee, binding, state, again, recording)
-        if comparison.fingerprint(again) != comparison.fingerprint(transitions):
-            self.reject_nondeterminism(state, transitions)
+        if comparison.fingerprint(repeat()) != comparison.fingerprint(transitions):
+            self.reject_nondeterminism(state, transitions, repeat)
         control.saw_set_order = False
-        span = self._line(
-            callee,
-            lambda: self.run_choices(callee, binding, state, [], recording),
-            lambda: control.saw_set_order,
-        )
+        span = self._line(callee, repeat, lambda: control.saw_set_order)
         step, culprit = callee.describe(binding.labels), self._describe_reordered_sets(state)
         raise SpecError(errors.SetOrderDependence(step, culprit, span=span))
 

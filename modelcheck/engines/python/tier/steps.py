@@ -180,7 +180,7 @@ class StepRunner:
             else comparison.fingerprint(transitions)
         )
         if previous not in (None, fingerprint) or runner.chooser.has_diverged:
-            runner.reject_nondeterminism(state, transitions)
+            runner.reject_nondeterminism(state, transitions, partial(runner.expand, state))
         if callees_to_reverse:
             self._check_dict_order(state, transitions, callees_to_reverse)
         if self._waiting:
