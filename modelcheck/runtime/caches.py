@@ -4,7 +4,7 @@ A cache outlives the step that fills it, but is not part of the state.  The sear
 unrelated states one after another, so a cache could carry information between behaviours, and hide
 a violation.  It is harmless only if a hit gives what a new call would give.
 
-This module collects the evidence, and `engines/python/tier/globals_snapshot.py` judges it.  A
+This module collects the evidence, and `engines/python/tier/globals_monitor.py` judges it.  A
 `CacheMonitor` has two phases:
 
 1. While the spec's file is executed, it has no listeners.
@@ -77,7 +77,7 @@ class CacheMonitor:
         self.listeners: list[Callable[[CacheEntry], None]] = []
         """The functions to which `use` reports.  One may raise, to reject the spec.
 
-        Each `GlobalsSnapshot` of this execution appends to this list and to `constants`. Nothing is
+        Each `GlobalsMonitor` of this execution appends to this list and to `constants`. Nothing is
         removed, so the first phase never returns.
         """
         self.constants: list[Container[int]] = []

@@ -17,9 +17,12 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     graph/                      the same for a state that is an object graph, and not trees
     layouts                     the position of each field within a state
     aliasing, frames            objects that two places share; the saved locals of processes
-    bounds, globals_snapshot    detect a value out of bounds; a change outside the state
-    object_watcher              how to detect such a change in each kind of object
-    shallow_copies, cache_audit undo such a change; test that a library's is only a cache
+    bounds, globals_monitor     detect a value out of bounds; a change outside the state
+    globals_snapshot            find the objects to watch for such a change
+    object_watcher              how to watch each kind of object
+    shallow_copies              compare objects with their copies, and undo a change
+    library_versions            accept a change in a library, and undo it later
+    cache_audit                 test that such a change only fills a cache
     addresses, address_audit    find a stored `id`, and sets that are ordered by address
     set_layouts                 give sets another order, for code that is not instrumented
     branches, errors            branch coverage; the diagnostics

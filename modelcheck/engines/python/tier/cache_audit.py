@@ -2,13 +2,13 @@
 
 A step that changes a global is rejected, since the state would not determine its successors.  But
 libraries fill caches and count calls, and rejecting those would rule out most real code.  So
-`runs.py` tolerates a change in a library, sets `CacheAudit.suspect`, and has it tested here.
+a change in a library is tolerated, as long as it passes the tests here.
 
 A *version* is the contents of the libraries' globals at some time; the *original* is that of the
 snapshot.  The search lets the changes accumulate, as CPython does.  They count as a cache if:
 
 1. a run that has changed the version changes only *statistics*, which are numbers and lists, when
-   it is repeated (`MethodRunner.examine_change`).  No sample of values could find a threshold, so
+   it is repeated (`CacheAudit.examine_change`).  No sample of values could find a threshold, so
    the tests below replace statistics by a `WriteOnly`, which must never be read;
 2. each *observation*, the successors of a state or the value of a claim, is the same with the
    original restored before every run;
@@ -32,14 +32,12 @@ from collections.abc import Callable, Iterable
 from itertools import chain
 from typing import Final, TypeAlias
 
+from modelcheck.engines.python.tier import choices, errors
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.shallow_copies import (
-    ORIGINAL,
-    StatisticRead,
-    Version,
-    WriteOnly,
-)
+from modelcheck.engines.python.tier.library_versions import ORIGINAL, Version, WriteOnly
+from modelcheck.engines.python.tier.shallow_copies import StatisticRead
 from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.span import Span
 
 _Observer: TypeAlias = Callable[[], object]
 """Makes one observation in the installed version.  It may be called again at any later time."""
@@ -54,14 +52,15 @@ _INITIAL_BUDGET: Final = 2000
 
 
 class CacheAudit:
-    """Compares observations across the versions of the libraries' globals.
+    """Compares observations across the versions of the libraries' globals."""
 
-    `VersionedCopies` (`shallow_copies.py`) owns the versions.  After each run that changes them, it
-    may add to `first_versions`, which stay, and to `untested_versions`, which this class consumes.
-    Only this class sets its `fixed_version`, which is not `None` only during an audit.
-    """
-
-    def __init__(self, instances: PythonTierInstances) -> None:
+    def __init__(
+        self,
+        instances: PythonTierInstances,
+        locator: choices.Locator,
+        output: choices.OutputLimiter,
+    ) -> None:
+        self._locator, self._output = locator, output
         self._instances, self._library = instances, instances.globals.library
         self.suspect: Diagnostic | None = None
         """The rejection for the latest change, should it be no cache; `None` before any change."""
@@ -71,49 +70,71 @@ class CacheAudit:
         self._budget = _INITIAL_BUDGET
         """How many more observations the sample may make.  Each `check` adds one."""
 
+    def examine_change(
+        self, what: str, step: str, default: Span, run: Callable[[], object]
+    ) -> None:
+        """Reject the spec because `run` has changed the global `what`, unless it may be a cache.
+
+        Call it whenever `GlobalsMonitor.end_run` returns a name.  It calls `run` again, which must
+        not start a recording (`attributes.py`), since nothing here would stop it.
+
+        `step` describes the call, and `default` is its location if no line can be blamed.
+        """
+        monitor, library, output = self._instances.monitor, self._library, self._output
+        what = library.irreversible_change() or what  # not a cache that has changed too
+        if monitor.changed() is None:
+            # The change has been absorbed, so it was a library's.  This is the first test.
+            version, was_muted = library.version(), output.is_muted
+            output.is_muted = True
+            result_or_error(run)
+            output.is_muted = was_muted
+            what = monitor.end_run() or what
+            holders = self._instances.globals.holders
+            if monitor.changed() is None and library.add_statistics(version, holders):
+                self.suspect = errors.GlobalMutation(step, f"`{what}`", span=default)
+                return
+        span = self._locator.first_line(run, monitor.changed) if monitor.restore() else None
+        monitor.restore()
+        raise SpecError(errors.GlobalMutation(step, f"`{what}`", span=span or default))
+
     def check(self, kind: object, observe: _Observer) -> None:
         """Check a new observation, and the earlier ones in new versions.
 
         `runs.py` calls this after expanding a state, and `claims.py` after evaluating a claim.
         They must do so even before there is a `suspect`, as the third test needs earlier observers.
-        The last run must have been ended by `GlobalsSnapshot.end_run`.
+        The last run must have been ended by `GlobalsMonitor.end_run`.
 
         `kind` is the method of a claim, or `SUCCESSORS`.
         Raises: `SpecError`.
         """
         library, instances = self._library, self._instances
         # Audits do not nest.  A claim that is being observed gets here if it asks for successors.
-        if library.fixed_version is not None:
+        if library.is_audited:
             return
         if len(self._observers[kind]) < _MAX_OBSERVERS:
             self._observers[kind].append(observe)
         if self.suspect is None:
             return
-        current = library.version()
         # The caller may be about to cache a run under `reads`, and to go on using the instance
         # `root`.  The audit's own runs change both.
         reads, root = [*instances.reads], instances.heap.root
         self._budget += 1
         try:
-            if not self._is_consistent(observe, current):
-                # Libraries stay imported, so have `finally` leave them clean for the next spec.
-                current = ORIGINAL
-                raise SpecError(self.suspect)
+            with library.audit() as current:
+                is_consistent = self._is_consistent(observe, current)
         finally:
-            library.fixed_version = None
-            library.install(current)
             instances.reads[:], instances.heap.root = reads, root
+        if not is_consistent:
+            library.install(ORIGINAL)  # Libraries stay imported for the next spec.
+            raise SpecError(self.suspect)
 
     def _is_consistent(self, observe: _Observer, current: Version) -> bool:
         # The second test, which has no budget.
         if not self._agrees(observe, [current]):
             return False
         # The third test.  Its own runs may add versions, hence the loop.
-        untested = self._library.untested_versions
         observers = [*chain.from_iterable(self._observers.values())]
-        while untested and self._budget > 0:
-            versions = [*untested]
-            untested.clear()
+        while self._budget > 0 and (versions := self._library.take_untested()):
             self._budget -= len(observers) * len(versions)
             if not all(self._agrees(earlier, versions) for earlier in observers):
                 return False
@@ -137,7 +158,16 @@ class CacheAudit:
         return True
 
     def _observe_in(self, version: Version, observe: _Observer) -> object:
-        """Observe with a version installed.  The snapshot installs it again after each run."""
-        self._library.install(version)
-        self._library.fixed_version = version
+        """Make an observation in which every run starts from a version."""
+        self._library.fix(version)
         return observe()
+
+
+def result_or_error(run: Callable[[], object]) -> object:
+    """Return the result of spec code, or the class of the exception that ends it."""
+    try:
+        return run()
+    except choices.STOPPING_EXCEPTIONS:
+        raise
+    except BaseException as error:  # noqa: BLE001  # user code may raise anything
+        return type(error)

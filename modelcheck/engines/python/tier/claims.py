@@ -37,10 +37,11 @@ from modelcheck.engines.python.claims import BoundClaim, ClaimWitness
 from modelcheck.engines.python.state_proxies import STATE_ATTRIBUTE
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.bindings import Callee, ReadCache
+from modelcheck.engines.python.tier.cache_audit import result_or_error
 from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, REJECTING_EXCEPTIONS
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import StateWasRead
-from modelcheck.engines.python.tier.runs import MethodRunner, result_or_error
+from modelcheck.engines.python.tier.runs import MethodRunner
 from modelcheck.engines.python.tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.host.watchdog import LimitExceeded
@@ -171,8 +172,8 @@ class ClaimGuard:
                 has_ties |= self._instances.heap.has_tied_values
                 runner.output.is_muted = True
                 self._check_purity(view, evaluate)
-                if what := self._instances.globals.end_run():
-                    runner.examine_change(what, method.name, method.span, evaluate)
+                if what := self._instances.monitor.end_run():
+                    runner.cache_audit.examine_change(what, method.name, method.span, evaluate)
                 if not self._instances.globals.library.is_empty:
                     observe = partial(copy_context().run, self._observe, view, evaluate)
                     runner.cache_audit.check(method, observe)
@@ -216,7 +217,7 @@ class ClaimGuard:
             result = result_or_error(lambda: _verdict(evaluate()))
         output.is_muted = was_muted
         self.undo(view)
-        instances.globals.end_run()
+        instances.monitor.end_run()
         return result
 
     @property

@@ -1,8 +1,8 @@
 """A shallow snapshot of every mutable object that the spec's modules can reach.
 
 A state has only fields.  If a step changed a global, later steps would depend on the order of the
-search.  So `runs.py` and `claims.py` call `end_run` after each run, and reject the spec if it
-names something that has changed.
+search.  So such objects are *watched*: they are copied into a *group* (`shallow_copies.py`), which
+`globals_monitor.py` compares with them after each *run*, one execution of an action or a claim.
 
 The snapshot is taken once, by two breadth-first searches.  The first starts from the globals of the
 user's specs and single-file modules, and stops at the objects of libraries.  The second starts from
@@ -10,28 +10,20 @@ the spec's class and follows the names that its functions mention, now into thos
 file or a generator that cannot be watched rejects the spec only if its code may use it.
 
 The second search also enters *libraries*: the modules, in any folder, that declare no spec and are
-not Python's own.  What they hold is a group of its own (`shallow_copies.py`), which may change as
+not Python's own.  What they hold is a group of its own (`library_versions.py`), which may change as
 long as it behaves as a cache (`cache_audit.py`).  A package that no code names costs nothing.
 
 A constant that `==` compares by identity, such as a sentinel, is *pinned*: states refer to it and
 never copy it.  What only the defaults of fields hold is not pinned.
 
-A value in a `functools` cache outlives its run too.  Each gets a group of copies of its own, which
-is checked only after the runs that have obtained that value.
-
 For example, take `LIMITS = {"a": [1]}` and `RANDOM = Random()` in the spec's file.  The first
 search copies the module's namespace, the dict and the list, and stops at `RANDOM`.  If an action
 names `RANDOM`, the second search reaches it and watches its pickled state.  After a run of
-`LIMITS["a"].append(2)`, `end_run` returns `LIMITS['a']`.
+`LIMITS["a"].append(2)`, `strict.changed()` returns `LIMITS['a']`.
 
 The invariant is that a mutable object that outlives a run, and that the user's code may name, is
 watched or else rejects the spec.  Within installed packages, an object that cannot be watched is
 skipped.
-
-The calls for one run come in this order.  The code runs within `guarded`.  A step may then call
-`absorb_library_changes`, before its state is frozen.  `end_run` comes last, once `attributes.py`
-has removed its hooks, which would look like changes to classes.  If it returns a name,
-`MethodRunner.examine_change` decides between a cache and a rejection.
 
 This module decides which objects to watch, and `object_watcher.py` how.  The tests are in
 `tests/verdicts/test_python_tier.py` and `tests/verdicts/test_library_state.py`.
@@ -46,34 +38,22 @@ import types
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from functools import partial
 from itertools import filterfalse
 from types import CodeType, FunctionType
-from typing import NamedTuple, NoReturn
+from typing import NamedTuple
 
 from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
+from modelcheck.engines.python.tier.library_versions import VersionedCopies
 from modelcheck.engines.python.tier.object_watcher import Named, ObjectWatcher, variables
-from modelcheck.engines.python.tier.shallow_copies import (
-    ORIGINAL,
-    ShallowCopies,
-    VersionedCopies,
-    is_special,
-)
+from modelcheck.engines.python.tier.shallow_copies import ShallowCopies, is_special
 from modelcheck.lang.defaults import find_sentinels, is_spec_class, named_globals
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.caches import CacheEntry
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import (
     PyObject,
     attributes_of,
     is_immutable,
     leaf_key,
-    survives_interning,
-)
-from modelcheck.semantics.interpreter.environment import (
-    LIBRARY_RESETS,
-    PRESUMES_VALUES,
-    ComparedValue,
 )
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
@@ -99,22 +79,23 @@ class _Reached(NamedTuple):
     """Whether the spec is rejected if the object cannot be watched."""
 
 
-class _WatchedResult(NamedTuple):
-    """A value in a cache."""
-
-    copies: ShallowCopies
-    has_identity: bool
-    """Whether the spec could tell the value from one that is computed again."""
-
-
 class GlobalsSnapshot:
-    """Detects changes to globals, class attributes, default arguments and what they contain.
+    """Finds and copies globals, class attributes, default arguments and what they contain.
 
     `pin` is `Heap.pin`.  Three sets of modules are nested: `_spec_modules`, whose globals must
     never change, within `_namespaces`, which are watched whole, within `_modules`, the user's.
 
-    It includes the values in the spec's caches, and the objects of libraries that the spec's code
-    may name.  The standard library's modules, classes and functions are taken to be constant.
+    Five tables are keyed by `id`.  They only grow, and each answers one question about an object:
+
+        _children   Does `strict` or `library` watch it?  If so, it is not copied again.
+        _reached    Has the second search dealt with it?  The first one follows no names in code.
+        constants   Is it watched data, which a state may share?  The watcher fills this table.
+        held        Does a global lead to it through `_children`, without a field's default?
+        _cached     Did it first appear in a cache?  Another run may then compute another object.
+
+    What is pinned is in `constants`, not in `_cached`, and in `held` unless it is a bare `object`.
+
+    The standard library's modules, classes and functions are taken to be constant.
     Raises: `SpecError` if the code may name an object whose changes cannot be detected.
     """
 
@@ -126,22 +107,11 @@ class GlobalsSnapshot:
         """What each watched object refers to, by its `id`.  An entry prevents a second watch."""
 
         # The groups of copies
-        self._globals = ShallowCopies()
+        self.strict = ShallowCopies()
         """What the modules that declare specs hold.  It must never change."""
-        self._results: dict[CacheEntry, _WatchedResult] = {}
-        self._active = {self._globals: None}
-        """The groups that the running code has had access to, as an ordered set."""
         self.library = VersionedCopies()
         """What libraries hold.  It may change, if it is only a cache."""
-        # Libraries stay imported, so `runner/speculation.py` resets them after an attempt at a
-        # spec.  Outside such an attempt, the callback is discarded.
-        LIBRARY_RESETS.get([]).append(partial(self.library.install, ORIGINAL))
 
-        # The changes to libraries
-        self._library_change: str | None = None
-        """The name of what the current run has changed in `library`, until `end_run` reports it."""
-        self._is_library_checked = False
-        """Whether `absorb_library_changes` has been called for the current run."""
         self._module_count = len(sys.modules)
         """The number of modules when last checked, by which an import in a run is noticed."""
 
@@ -182,24 +152,18 @@ class GlobalsSnapshot:
         """The globals and definitions that have been found, but whose parts are not yet pinned."""
         self._cached: set[int] = set()
         """The `id`s of the parts of cached values, which `_pin_constants` leaves out."""
-        self._has_compared_value = False
-        """Whether `ComparedValue` has been raised, which the spec's code may have caught."""
         self._take_snapshot()
 
     def _take_snapshot(self) -> None:
-        """Run both searches, and subscribe to the events of later runs."""
-        description, root = self._description, self._description.root
+        """Run both searches, and pin what they have found."""
+        root = self._description.root
         # An object stays in the first group that finds it, so the strict group goes first.
-        self._watch_user_modules(self._globals)
+        self._watch_user_modules(self.strict)
         self._watch_user_modules(self.library)
-        self._search([_Reached(root.cls, root.cls.__name__, self._globals, is_required=True)])
+        self._search([_Reached(root.cls, root.cls.__name__, self.strict, is_required=True)])
         self._pin_constants()
         if self._unwatchable:
             self._forbid_names()
-        description.caches.constants.append(self.constants)
-        description.caches.listeners.append(self._watch_result)
-        if description.control.presumes_values:
-            description.control.identity_operand = self._check_identity_operand
 
     @property
     def has_unanalysed_code(self) -> bool:
@@ -211,21 +175,10 @@ class GlobalsSnapshot:
         # Only the modules with a source have been instrumented.
         return len(modules) > len(sources)
 
-    def _check_identity_operand(self, obj: PyObject) -> PyObject:
-        """Return an operand of `is`.  Raises: `ComparedValue` if interning could affect it.
-
-        Equal immutable values are interned as one object, on the presumption that the spec never
-        applies `is` to them.  The exception has `runner/speculation.py` start again without it.
-        """
-        if not survives_interning(obj) and PRESUMES_VALUES.get():
-            self._has_compared_value = True
-            raise ComparedValue
-        return obj
-
     def _group_of_module(self, module: object) -> ShallowCopies:
         """Return the group for a module's name.  The checker's own modules must not change."""
         is_own = module in self._spec_modules or str(module).startswith("modelcheck.")
-        return self._globals if is_own else self.library
+        return self.strict if is_own else self.library
 
     def _group(self, obj: PyObject, inherited: ShallowCopies) -> ShallowCopies:
         """Return the group of a definition's module, and for other objects that of their holder."""
@@ -444,133 +397,66 @@ class GlobalsSnapshot:
         line = getattr(next(named, None), "lineno", None) or use.code.co_firstlineno
         return use.code.co_name, source.line_span(line)
 
-    # Cached values
-
-    def _watch_result(self, entry: CacheEntry) -> None:
-        """Watch a cached value until the run ends.  Raises: `Unfreezable` if it may be stale.
-
-        The spec's caches (`runtime/caches.py`) call this whenever they hand out a value.
-        """
-        if entry.is_ambiguous:
-            _refuse(f"the cached `{entry.name}` has different results for equal arguments")
-        if entry not in self._results:
-            for argument in entry.arguments:
-                if not is_immutable(argument, self.constants):
-                    kind = class_of(argument).__name__
-                    _refuse(f"`{entry.name}` is cached, but its `{kind}` argument is mutable")
-            self._results[entry] = self._copies_of(entry)
-        watched = self._results[entry]
-        if watched.has_identity and entry.may_be_evicted:
-            _refuse(f"the cache of `{entry.name}` may drop an object whose identity matters")
-        self._active[watched.copies] = None
-
-    def _copies_of(self, entry: CacheEntry) -> _WatchedResult:
-        """Watch the parts of a cached value that the snapshot of the globals does not have."""
-        copies, seen = ShallowCopies(), dict[int, PyObject]()
-        pending: list[Named] = [(entry.result, f"{entry.name}(...)")]
-        for obj, name in pending:
-            if id(obj) not in seen and id(obj) not in self._children:
-                seen[id(obj)] = obj
-                pending += self._watcher.watch(obj, name, copies)
-        self._cached.update(seen)
-        uses_is = self._description.observations.compares_identities
-        has_identity = any(
-            class_of(part).__eq__ is object.__eq__ or (uses_is and not is_immutable(part))
-            for part in seen.values()
-            if leaf_key(part) is None
-        )
-        return _WatchedResult(copies, has_identity)
-
-    # Further objects
+    # Objects that runs bring to light
 
     def keep_watching(self, constant: PyObject, name: str) -> None:
         """Watch a constant in every run, even a cached value, since a graph refers to it."""
         pending = [(constant, name)]
         for obj, place in pending:
             if id(obj) not in self._children:
-                self._children[id(obj)] = self._watcher.watch(obj, place, self._globals)
+                self._children[id(obj)] = self._watcher.watch(obj, place, self.strict)
                 self._reached[id(obj)] = obj
                 pending += self._children[id(obj)]
 
     def watch_proxy(self, cls: type) -> None:
         """Also watch the attributes of a proxy class, which the spec sees as `type(self)`."""
-        self._globals.watch(cls, f"{cls.__name__}.", attributes_of(cls))
+        self.strict.watch(cls, f"{cls.__name__}.", attributes_of(cls))
 
-    # After a run
+    def watch_cached_value(
+        self, value: PyObject, name: str, copies: ShallowCopies
+    ) -> list[PyObject]:
+        """Add to `copies` the parts of a value that no other group here has, and return them."""
+        seen: dict[int, PyObject] = {}
+        pending: list[Named] = [(value, name)]
+        for obj, place in pending:
+            if id(obj) not in seen and id(obj) not in self._children:
+                seen[id(obj)] = obj
+                pending += self._watcher.watch(obj, place, copies)
+        self._cached.update(seen)
+        return [*seen.values()]
 
-    def absorb_library_changes(self) -> None:
-        """Make a new version of what the run has changed in libraries, if that can be undone.
+    @property
+    def may_have_libraries(self) -> bool:
+        """Whether a library is watched, or a run may just have imported the first."""
+        return not self.library.is_empty or len(sys.modules) != self._module_count
 
-        New values become constants, so a state that is frozen afterwards does not copy them.
+    def update_libraries(self) -> str | None:
+        """Accept what a run has changed in libraries, and watch what it has added or imported.
+
+        Return the name of a change that must be examined.  A new module or object is copied as the
+        run has left it, so what that same run has done to it is not seen.
         """
-        self._is_library_checked = True
         if len(sys.modules) != self._module_count:
             self._watch_late_imports()
-        added = self._watcher.take_new_cached_values()
-        self.library.reset_statistics()
-        if name := self.library.changed():
-            items = self.library.commit()
-            # During an audit, `end_run` undoes the change, so only an irreversible one counts.
-            if items is None or self.library.fixed_version is None:
-                self._library_change = name
-                added += items or ()
-            self.library.queue_version()
-        added = [(obj, path) for obj, path in added if id(obj) not in self._reached]
+        added, name = self._watcher.take_new_cached_values(), None
+        if change := self.library.accept_changes():
+            name = change.name
+            added += change.new_items
         if added:
             roots = (
-                _Reached(obj, path, self.library) for obj, path in added if not is_immutable(obj)
+                _Reached(obj, path, self.library)
+                for obj, path in added
+                if id(obj) not in self._reached and not is_immutable(obj)
             )
             self._cached.update(id(item.obj) for item in self._search(roots))
+        return name
 
     def holders(self, obj: PyObject) -> set[int]:
         """Return the `id`s of the watched objects that refer to an object."""
         parts = self._children.items()
         return {key for key, children in parts for child, _ in children if child is obj}
 
-    def changed(self) -> str | None:
-        """Return the name of something that differs from the snapshot, if anything does."""
-        return self._changed_constant() or self.library.changed()
-
-    def _changed_constant(self) -> str | None:
-        for copies in self._active:
-            if name := copies.changed():
-                return name
-        return None
-
-    def end_run(self) -> str | None:
-        """Return the name of something that the run has changed, if it has.
-
-        If that may be a library's cache, the snapshot has absorbed it, so `changed()` is `None`.
-        """
-        if self._has_compared_value:  # A bare `except` has caught it.
-            raise ComparedValue
-        name = self._changed_constant()
-        # After a change, the groups stay active, so that `changed` and `restore` still cover them.
-        if name is None and len(self._active) > 1:  # Stop watching the cached values.
-            self._active = {self._globals: None}
-        if self.library.is_empty and len(sys.modules) == self._module_count:
-            return name
-        if not self._is_library_checked:
-            self.absorb_library_changes()
-        name = name or self._library_change
-        self._is_library_checked, self._library_change = False, None
-        if self.library.fixed_version is not None and name is None:
-            self.library.install(self.library.fixed_version)
-        return name
-
-    def restore(self) -> bool:
-        """Undo the changes as far as possible; return whether the code can now run again.
-
-        It cannot if a run has left a watched lock held, on which another run would block.
-        """
-        self.library.install(ORIGINAL)
-        return all([copies.restore() for copies in (*self._active, self.library)])  # noqa: C419  # each must run
-
 
 def _is_definition(obj: PyObject) -> bool:
     """Return whether an object is a class, or a function that is neither nested nor a lambda."""
     return is_a(obj, (type, FunctionType)) and leaf_key(obj) is not None
-
-
-def _refuse(problem: str) -> NoReturn:
-    raise Unfreezable(problem, "remove the decorator that caches it")

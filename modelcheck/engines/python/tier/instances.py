@@ -44,6 +44,7 @@ from modelcheck.engines.python.tier.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.bounds import NodeBounds
 from modelcheck.engines.python.tier.entries import Entries, Probe, Table, fields_of, memoised
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
+from modelcheck.engines.python.tier.globals_monitor import GlobalsMonitor
 from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER, Heap, Node
 from modelcheck.engines.python.tier.layouts import (
@@ -107,6 +108,7 @@ class PythonTierInstances(InstanceFactory):
         self.heap = Heap(description, [layout.description.path for layout in self._layouts])
         self.heap.control.by_place = self._by_place
         self.globals = GlobalsSnapshot(description, self.heap.pin)
+        self.monitor = GlobalsMonitor(description, self.globals)
         self._library_counters = description.observations.library_counters
         self.heap.on_new_class = self.globals.watch_class
         self.heap.set_layouts.is_needed = lambda: self.globals.has_unanalysed_code

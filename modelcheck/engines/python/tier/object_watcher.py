@@ -129,7 +129,8 @@ class ObjectWatcher:
         """Return what the watched caches of installed code have gained since the last call.
 
         Such a cache may fill, but its values must then be watched, which the caller does after a
-        run.
+        run.  New values are found by the count of misses, so those of a cache that one run clears
+        and refills may be missed.
         """
         added: list[Named] = []
         for function, misses in self._library_caches.items():

@@ -51,7 +51,6 @@ from modelcheck.engines.python.tier.branches import BranchLog
 from modelcheck.engines.python.tier.cache_audit import SUCCESSORS, CacheAudit
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.shallow_copies import ORIGINAL
 from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
@@ -121,10 +120,10 @@ class MethodRunner:
         """Drops the sharing that the spec cannot observe from a target, and queues its check."""
         self.instances = _instances(description)
         self.options = choices.Options(self.instances)
-        self.cache_audit = CacheAudit(self.instances)
         self._address_audit = AddressAudit(self.instances, self.callee)
         self.locator = choices.Locator(description.sources, description.init.span.path)
         self.output = choices.OutputLimiter()
+        self.cache_audit = CacheAudit(self.instances, self.locator, self.output)
         self.control = description.control
         self.control.has_default_dicts = description.observations.has_default_dicts
         self.branches = BranchLog(self.control.hits)
@@ -185,7 +184,6 @@ class MethodRunner:
                 return self.instances.globals.guarded(expand)
         except (SpecError, ComparedValue, HeldReference):
             # A restart must not take this attempt's changes for the original.
-            library.install(ORIGINAL)
             library.restore()
             raise
         finally:
@@ -245,8 +243,8 @@ class MethodRunner:
         except errors.Unfreezable as error:
             raise SpecError(errors.UnsupportedValue(name, *error.args, span=span)) from None
         self._note_ties(callee)
-        if what := self.instances.globals.end_run():
-            self.examine_change(
+        if what := self.instances.monitor.end_run():
+            self.cache_audit.examine_change(
                 what, name, span, lambda: select(callee, self.instances.instance_over(state))
             )
         return bindings
@@ -317,8 +315,8 @@ class MethodRunner:
             if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
                 self.branches.end_run(callee.index, outcome)
             self._note_ties(callee)
-            if what := self.instances.globals.end_run():  # The next run may undo the change.
-                self.examine_change(
+            if what := self.instances.monitor.end_run():  # The next run may undo the change.
+                self.cache_audit.examine_change(
                     what,
                     callee.describe(labels),
                     callee.method.span,
@@ -385,7 +383,7 @@ class MethodRunner:
             # freezing.  But the hooks of lazy objects (`attributes.py`) would look like changes to
             # classes, so with those it is left to `end_run`.
             if not (instances.globals.library.is_empty or instances.attributes.opened):
-                instances.globals.absorb_library_changes()
+                instances.monitor.absorb_library_changes()
             after = instances.state_after_action(before, instance)
         except Disabled:
             return None
@@ -446,7 +444,7 @@ class MethodRunner:
                 # The hooks of lazy objects would look like changes to classes.
                 instances.attributes.read_everything()
                 # A constant that is changed through a saved local is reported as a global.
-                if not (instances.is_reference(alias) and instances.globals.changed()):
+                if not (instances.is_reference(alias) and instances.monitor.changed()):
                     first = instances.describe_place(state, alias.target)
                     return first, instances.describe_place(state, alias.place)
             return None
@@ -502,7 +500,7 @@ class MethodRunner:
         Neither exception need be final.  `HeldReference` restarts the search with saved locals as
         references, and after the `SpecError` the runner may start again with object graphs.
         """
-        self.instances.globals.restore()
+        self.instances.monitor.restore()
         self.instances.restart_for_references()
         instance, mutated_places = self._instance_with_aliases(state)
         span = self._line(callee, lambda: self._call(callee, binding, instance), mutated_places)
@@ -538,33 +536,6 @@ class MethodRunner:
             raise SpecError(InvalidLocal(*error.args, span=span))
         step = callee.describe(binding.labels)
         raise SpecError(errors.UnsupportedValue(step, *error.args, span=span))
-
-    def examine_change(
-        self, what: str, step: str, default: Span, run: Callable[[], object]
-    ) -> None:
-        """Reject the spec because `run` has changed the global `what`, unless it may be a cache.
-
-        Call it whenever `GlobalsSnapshot.end_run` returns a name.  It calls `run` again.
-
-        `step` describes the call, and `default` is its location if no line can be blamed.
-        """
-        snapshot = self.instances.globals
-        what = snapshot.library.irreversible_change() or what  # not a cache that has changed too
-        if snapshot.changed() is None:
-            # The snapshot has absorbed the change, so it was a library's.  A cache is full now: a
-            # second run may change nothing but counters and logs (`cache_audit.py`).
-            version, was_muted = snapshot.library.version(), self.output.is_muted
-            self.output.is_muted = True
-            result_or_error(run)
-            self.output.is_muted = was_muted
-            what = snapshot.end_run() or what
-            library = snapshot.library
-            if snapshot.changed() is None and library.add_statistics(version, snapshot.holders):
-                self.cache_audit.suspect = errors.GlobalMutation(step, f"`{what}`", span=default)
-                return
-        span = self.locator.first_line(run, snapshot.changed) if snapshot.restore() else None
-        snapshot.restore()
-        raise SpecError(errors.GlobalMutation(step, f"`{what}`", span=span or default))
 
     def reject_dict_order(
         self, callee: Callee, labels: tuple[PyObject, ...], state: InternedState
@@ -672,13 +643,3 @@ class MethodRunner:
 def in_source_order(transitions: list[Transition]) -> list[Transition]:
     """Sort transitions by their actions.  Those of one action keep their order."""
     return sorted(transitions, key=attrgetter("action"))
-
-
-def result_or_error(run: Callable[[], object]) -> object:
-    """Return the result of spec code, or the class of the exception that ends it."""
-    try:
-        return run()
-    except choices.STOPPING_EXCEPTIONS:
-        raise
-    except BaseException as error:  # noqa: BLE001  # user code may raise anything
-        return type(error)

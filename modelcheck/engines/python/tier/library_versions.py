@@ -1,0 +1,311 @@
+"""Versions of what libraries hold outside the state: accept a change, and undo or redo it later.
+
+A *run*, one execution of an action or a claim, may fill a library's cache or count its calls.  The
+*audit* (`cache_audit.py`) tests that this does not affect the spec, by repeating runs with other
+contents of the library's containers.  This module keeps those contents, which it calls *versions*.
+
+A *statistic* is a counter or a log that changes in every run.  It is reset after each, or else each
+run would make a version.  The audit replaces it by a `WriteOnly`, to show that nothing reads it.
+
+For example, a library runs `calls += 1; memo[1] = 2`.  Container 0 is its module's namespace, of
+which only `calls` is shown, and container 1 is `memo`:
+
+    event                                   calls   memo     version()
+    the snapshot is taken                   0       {}       {}
+    a run, then `accept_changes`            1       {1: 2}   {0: {calls: 1}, 1: {1: 2}}
+    the same again, then `add_statistics`   2       {1: 2}   {0: {calls: 2}, 1: {1: 2}}
+    any further run and `accept_changes`    2       {1: 2}   the same, called `v` below
+    `install(masked(v, mask))`              mask    {1: 2}   {0: {calls: mask}, 1: {1: 2}}
+    `install(ORIGINAL)`                     0       {}       {0: {calls: 0}, 1: {}}
+
+The invariant is that `_originals` has every container that any version has, and never loses or
+replaces an entry.  A version that lacks a container stands for its original.  So any version can be
+installed at any later time.
+
+The tests are in `tests/verdicts/test_library_state.py`.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from types import MappingProxyType
+from typing import Final, NamedTuple, NoReturn, TypeAlias
+
+from modelcheck.engines.python.tier.shallow_copies import (
+    ShallowCopies,
+    StatisticRead,
+    are_equal,
+    is_special,
+    items_of,
+)
+from modelcheck.lang.order import is_a
+from modelcheck.runtime.structure import (
+    PyObject,
+)
+
+Version: TypeAlias = dict[int, PyObject]
+"""A copy of each container that has been changed, by its index.  It is never mutated."""
+ORIGINAL: Final[Version] = {}
+"""The version in which nothing has been changed."""
+
+_MAX_VERSIONS: Final = 16
+"""How many of the first versions, and of the latest, are kept for the audit."""
+
+_NUMBERS: Final = frozenset({int, float})
+
+
+class WriteOnly:
+    """Stands for any value of a counter or a log.  It can be added to, and counts other uses."""
+
+    def __init__(self) -> None:
+        self.reads = 0
+
+    def _add(self, _: object) -> WriteOnly:
+        return self
+
+    def _append(self, _: object) -> None:
+        pass
+
+    def _read(self, *_: object) -> NoReturn:
+        self.reads += 1  # The reader may catch the exception.
+        raise StatisticRead(self)
+
+    def __getattribute__(self, name: str) -> PyObject:
+        if name not in {"reads", "append", "extend"}:  # `isinstance` asks for `__class__`.
+            WriteOnly._read(self)
+        return object.__getattribute__(self, name)
+
+    # `count += 1` and `log.append(x)` are allowed.  Python looks up operators on the class, past
+    # `__getattribute__`, so each way of reading has to be listed.
+    __add__ = __radd__ = __sub__ = _add
+    append = extend = _append
+    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = __index__ = __repr__ = _read
+    __len__ = __getitem__ = __format__ = __neg__ = __abs__ = __round__ = _read
+    __mod__ = __mul__ = __truediv__ = __floordiv__ = __and__ = __rshift__ = __pow__ = _read
+    __rmod__ = __rmul__ = __rtruediv__ = __rfloordiv__ = __rsub__ = __rpow__ = _read
+
+
+class _Variable(NamedTuple):
+    """An entry of a watched dict."""
+
+    container: int
+    key: PyObject
+
+
+class Change(NamedTuple):
+    """What a run has changed in libraries."""
+
+    name: str
+    new_items: list[tuple[PyObject, str]]
+    """The objects that the containers have gained, with their names.  Nothing watches them yet."""
+
+
+class VersionedCopies(ShallowCopies):
+    """The group for libraries, whose changes can be accepted, and undone again later.
+
+    The base class has three lists with an entry for each container: `_live` has the container,
+    `_copies` its contents in the current version, and `_sources` its owner and its name.  A *probe*
+    is a function that watches what `==` would miss, such as the order of a dict.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._originals: Version = {}
+        """The first copy of each container that differs between versions, or holds a statistic."""
+        self._statistics: set[_Variable] = set()
+        """The variables that hold a counter or a log."""
+        self._logs: set[int] = set()
+        """The indexes of the lists and deques that are logs."""
+        self._fixed: Version | None = None
+        """The version that is restored after each run, during an audit."""
+        self.first_versions: list[Version] = []
+        """The first distinct versions."""
+        self._untested: deque[Version] = deque(maxlen=_MAX_VERSIONS)
+        """The latest versions, until `take_untested` hands them out."""
+
+    def accept_changes(self) -> Change | None:
+        """Make a version of what a run has changed, and return the change if it must be examined.
+
+        A change that cannot be undone is returned but not accepted, so `changed` still names it.
+        """
+        self._reset_statistics()
+        name = self.changed()
+        if not name:
+            return None
+        new_items = self._commit()
+        self._queue_version()
+        if new_items is None:
+            return Change(name, [])
+        # Within an audit, `reinstall_fixed` is about to undo the change.
+        return None if self.is_audited else Change(name, new_items)
+
+    def _commit(self) -> list[tuple[PyObject, str]] | None:
+        """Accept the changes as a new version, and return the new items with their names.
+
+        Return `None`, and accept nothing, if `install` could not undo some change.
+        """
+        changed = {
+            index
+            for index, live in enumerate(self._live)
+            if not are_equal(live, self._copies[index])
+        }
+        for _, container in self._changed_probes():
+            if container is None:
+                return None
+            changed.add(container)
+        added: list[tuple[PyObject, str]] = []
+        for index in sorted(changed):
+            live, copy = self._live[index], self._copies[index]
+            _, name, is_namespace = self._sources[index]
+            self._originals.setdefault(index, copy)
+            self._copies[index] = live.copy()
+            self._probe_order(index)
+            known = {*map(id, items_of(copy))}
+            if is_namespace:
+                named = [(live[key], name + key) for key in live if not is_special(key)]
+            else:
+                named = [(item, f"{name}[...]") for item in items_of(live)]
+            added += [(item, path) for item, path in named if id(item) not in known]
+        self._refresh_probes()
+        return added
+
+    def rebase(self) -> None:
+        """Take the present contents for the current version, since no run has made the changes.
+
+        `runs.py` calls this before it computes initial states, because the spec's file may have
+        been executed again since the copies were taken.  Other versions stay as they are.
+        """
+        self._copies = [live.copy() for live in self._live]
+        self._refresh_probes()
+
+    def add_statistics(self, before: Version, holders: Callable[[PyObject], set[int]]) -> bool:
+        """Record the changes since a version as statistics; return `False` if one is not such.
+
+        `holders` gives the `id`s of the watched objects that refer to an object.  The changes must
+        have been committed.  After `False`, some may stay recorded, and the spec must be rejected.
+        """
+        for index, now in self.version().items():
+            old, live = before.get(index, self._originals[index]), self._live[index]
+            if are_equal(old, now):
+                continue
+            if is_a(now, dict) and old.keys() == now.keys():  # perhaps counters
+                # Within lists, identical objects are equal without a call of their `==`.
+                variables = {
+                    _Variable(index, key) for key in now if not are_equal([old[key]], [now[key]])
+                }
+                if any(type(now[variable.key]) not in _NUMBERS for variable in variables):
+                    return False
+            elif type(now) in {list, deque}:  # perhaps a log
+                variables = self._variables_of(live)
+                # A closure, say, could read the log without going through a variable.
+                owners = {id(self._sources[variable.container].owner) for variable in variables}
+                if not (owners and holders(live) <= owners):
+                    return False
+                self._logs.add(index)
+            else:
+                return False
+            self._statistics |= variables
+            # `masked` changes the dicts of these variables, so `install` must restore them too.
+            dicts = {container: self._copies[container] for container, _ in variables}
+            self._originals = dicts | self._originals
+        return True
+
+    def _variables_of(self, obj: PyObject) -> set[_Variable]:
+        """Return the watched variables that hold an object."""
+        return {
+            _Variable(index, key)
+            for index, copy in enumerate(self._copies)
+            if is_a(copy, dict)
+            for key in copy
+            if copy[key] is obj
+        }
+
+    def _reset_statistics(self) -> None:
+        """Undo what a run has added to counters and logs."""
+        for index, key in self._statistics:
+            live, copy = self._live[index], self._copies[index]
+            if key in copy and type(live.get(key)) in _NUMBERS:
+                if is_a(live, MappingProxyType):
+                    setattr(self._sources[index].owner, key, copy[key])
+                else:
+                    live[key] = copy[key]
+        for index in self._logs:
+            self._live[index].clear()
+            self._live[index].extend(self._copies[index])
+
+    def masked(self, version: Version, mask: WriteOnly) -> Version:
+        """Return a version with `mask` in the place of every counter and log."""
+        version = self._originals | version
+        for index, key in self._statistics:
+            version[index] = {**version[index], key: mask}
+        return version
+
+    def version(self) -> Version:
+        """Return the version that was last committed or installed."""
+        return {index: self._copies[index] for index in self._originals}
+
+    def _queue_version(self) -> None:
+        """Queue the current version for the audit, unless it is a known one."""
+        version = self.version()
+        if any(_is_same_version(version, known) for known in self.first_versions):
+            return
+        # The runs of an audit make versions too, which other orders of steps would reach.  Those
+        # are queued only while `first_versions` has room, so an audit cannot feed itself forever.
+        if len(self.first_versions) < _MAX_VERSIONS:
+            self.first_versions.append(version)
+        elif self.is_audited:
+            return
+        self._untested.append(version)
+
+    def install(self, version: Version) -> None:
+        """Give the containers the contents that they have in a version."""
+        for index, original in self._originals.items():
+            self._copies[index] = version.get(index, original)
+        self._write_back(self._originals)
+
+    def restore(self) -> bool:
+        """Return to the original, also from changes that have not been accepted."""
+        self.install(ORIGINAL)
+        return super().restore()
+
+    # The audit
+
+    @contextmanager
+    def audit(self) -> Generator[Version]:
+        """Yield the current version, and return to it afterwards.  Audits must not nest."""
+        current = self.version()
+        try:
+            yield current
+        finally:
+            self._fixed = None
+            self.install(current)
+
+    def fix(self, version: Version) -> None:
+        """Have each of the following runs start from a version.  Call it only within `audit`."""
+        self.install(version)
+        self._fixed = version
+
+    @property
+    def is_audited(self) -> bool:
+        """Whether an audit has fixed a version."""
+        return self._fixed is not None
+
+    def reinstall_fixed(self) -> None:
+        """Undo the accepted changes of a run, if it is one of an audit."""
+        if self._fixed is not None:
+            self.install(self._fixed)
+
+    def take_untested(self) -> list[Version]:
+        """Return the versions that have been queued since the last call."""
+        versions = [*self._untested]
+        self._untested.clear()
+        return versions
+
+
+def _is_same_version(first: Version, second: Version) -> bool:
+    """Return whether the containers are equal, and also have their items in the same order."""
+    return are_equal(first, second) and are_equal(
+        [*map(list, first.values())], [*map(list, second.values())]
+    )
