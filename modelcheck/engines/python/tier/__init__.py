@@ -9,6 +9,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     system                      the `TransitionSystem` that the searches use
     steps, claims               run actions and claims, with the checks
     step_cache, runs            expand a state from memoised runs; by running the actions
+    rejections                  find the line to blame for a run that misbehaves
     comparison                  compare two expansions; mirrors
     bindings, choices           enumerate arguments and the results of `oneof`; the cache of runs
     views, entries              refine that cache from whole fields to their entries

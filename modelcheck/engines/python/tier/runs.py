@@ -1,8 +1,9 @@
 """Run `@init` and the actions of a spec without a cache, and reject a run that misbehaves.
 
-A *run* thaws a state, calls a method with one binding and one sequence of choices, and freezes the
-result.  `expand` goes through the actions and bindings, `run_choices` through the choices of one
-binding, and `_run` makes one run.
+A state is a tuple with an integer for each field, and `None` stands for the time before `@init`.
+A *run* *thaws* a state into an instance of the spec, calls a method with one binding and one
+sequence of choices, and *freezes* the instance into the *target* state.  `expand` goes through the
+actions and bindings, `run_choices` through the choices of one binding, and `_run` makes one run.
 
 A `Callee` is `@init` or an action, and a *binding* is one tuple of arguments for it.  Its *labels*
 stand for those arguments in a transition, and are the same in every copy of the state.  The
@@ -12,19 +13,25 @@ stand for those arguments in a transition, and are the same in every copy of the
 Set order.  Sets are iterated in canonical order.  A binding that may have depended on it runs again
 in reverse order, and must have the same targets: `self.x = list({1, 2})[0]` gives 1 and then 2, and
 is rejected.  Only these two orders are tried, so a dependence on which they agree is missed.  If
-the targets differ only in the order of dicts, they get *mirrors*, which `comparison.py` explains.
+the targets differ only in the order of dicts, each keeps that of the reverse run as its *mirror*.
 
 A run ends in one of four ways.  It gives a target; a false `require` disables it; an exception
 makes it an evaluation error (`StepError`), which the search reports with a trace; or it does what a
 state cannot represent, such as changing a global, and the spec is *rejected* (`SpecError`).
 
 The invariant is that no run can affect a later one except through its target.  So `run_choices`
-checks the globals after every run, even one that is disabled or raises.
+ends every run with steps 3 and 4, even one that is disabled or raises:
 
-`steps.py` calls `expand`, and `step_cache.py` calls `run_choices` on a miss.  The latter passes a
-`Recording`.  Both read what the runs have found in `needs_mirrors`, `sharers` and `tie_breakers`.
-The state `None` stands for the time before `@init`.  `steps.py` defines *tie* and *shadow*, and
-`heap.py` *thaw* and *freeze*.
+1. Thaw and call.  For the step cache, which passes a `Recording`, the run gets *lazy objects*,
+   which record the attributes that are read, through hooks on their classes.
+2. Freeze.  This still needs the hooks.
+3. `attributes.stop` removes the hooks.  `attributes.read_everything` does so too, but first makes
+   the lazy objects ordinary ones, for when they are used afterwards.
+4. `monitor.end_run` checks the globals, to which a hook would be a change.
+
+`steps.py` calls `expand`, and `step_cache.py` calls `run_choices` on a miss.  Both read what the
+runs have found in `needs_mirrors`, `sharers` and `tie_breakers`.  A *tie* is a choice between equal
+values, as in `max(d.values())` with `1` and `1.0`, which the order of a dict decides.
 
 The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 `tests/verdicts/test_library_state.py`.
@@ -42,15 +49,12 @@ from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.tier import choices, comparison, errors
 from modelcheck.engines.python.tier.address_audit import AddressAudit, Steps
-from modelcheck.engines.python.tier.addresses import (
-    held_classes,
-    set_paths,
-)
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
 from modelcheck.engines.python.tier.branches import BranchLog
 from modelcheck.engines.python.tier.cache_audit import SUCCESSORS, CacheAudit
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER
 from modelcheck.engines.python.tier.instances import PythonTierInstances
+from modelcheck.engines.python.tier.rejections import Call, Rejections
 from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
@@ -61,14 +65,10 @@ from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.semantics.interpreter.environment import ComparedValue, HeldReference
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.process_errors import InvalidLocal
-from modelcheck.source.span import Span
 
 new_tuple: Final[PyObject] = tuple.__new__
 """Makes a named tuple without its constructor, which is Python code and slow."""
 _target: Final = attrgetter("target")
-_MAX_ATTEMPTS: Final = 50
-"""How often a nondeterministic state is expanded again to find a step that varies."""
 
 Selector: TypeAlias = Callable[[Callee, PyObject], list[Binding]]
 """Returns bindings of a method in an instance."""
@@ -124,6 +124,7 @@ class MethodRunner:
         self.locator = choices.Locator(description.sources, description.init.span.path)
         self.output = choices.OutputLimiter()
         self.cache_audit = CacheAudit(self.instances, self.locator, self.output)
+        self._rejections = Rejections(self.instances, self.locator, self.callee)
         self.control = description.control
         self.control.has_default_dicts = description.observations.has_default_dicts
         self.branches = BranchLog(self.control.hits)
@@ -398,13 +399,13 @@ class MethodRunner:
             self._reject_value(callee, binding, state, error)
         except BaseException as error:  # noqa: BLE001  # all are evaluation errors
             return StepError(self.locator.describe(error, callee.method.span.path), None)
-        # An effect cannot lengthen a state, so a run that adds a suffix records none.
-        if len(after) > len(before):
+        starts_sharing, has_sharing = len(after) > len(before), len(after) > instances.size
+        if starts_sharing:  # An effect cannot add a suffix, so this run records none.
             self._note_new_sharing(callee, binding, state)
         elif recording.effects is not None:
             chosen = self.chooser.choices if self.chooser.script else ()
             recording.effects.append((chosen, *self._recorder.changes(before)))
-        return self.without_shadow(after) if len(after) > instances.size else after
+        return self.without_shadow(after) if has_sharing else after
 
     def _note_new_sharing(
         self, callee: Callee, binding: Binding, state: InternedState | None
@@ -484,13 +485,7 @@ class MethodRunner:
             for index, labels, _, target in steps
         }
 
-    # Rejections.  Each runs the step again under a tracer, to find the line.
-
-    def _line(
-        self, callee: Callee, run: Callable[[], object], has_happened: Callable[[], object]
-    ) -> Span:
-        """Return the line of `run` that makes `has_happened` true, or else the method."""
-        return self.locator.first_line(run, has_happened) or callee.method.span
+    # Rejections.  Each tells `rejections.py` how to repeat the offending run.
 
     def _reject_shared_mutation(
         self, callee: Callee, binding: Binding, state: InternedState, places: tuple[str, str]
@@ -503,9 +498,10 @@ class MethodRunner:
         self.instances.monitor.restore()
         self.instances.restart_for_references()
         instance, mutated_places = self._instance_with_aliases(state)
-        span = self._line(callee, lambda: self._call(callee, binding, instance), mutated_places)
-        step = callee.describe(binding.labels)
-        raise SpecError(errors.SharedMutation(step, *places, span=span))
+        run = partial(self._call, callee, binding, instance)
+        raise self._rejections.shared_mutation(
+            Call(callee, binding.labels, run), places, mutated_places
+        )
 
     def _fresh_instance(self, state: InternedState | None) -> PyObject:
         if state is not None:
@@ -527,15 +523,8 @@ class MethodRunner:
     ) -> NoReturn:
         """Reject the spec at the first line after which freezing fails with this error."""
         instance = self._fresh_instance(state)
-        span = self.locator.raised_at(error) or self._line(
-            callee,
-            lambda: self._call(callee, binding, instance),
-            lambda: getattr(self.instances.refusal(instance), "args", None) == error.args,
-        )
-        if isinstance(error, errors.UnsavableLocal):
-            raise SpecError(InvalidLocal(*error.args, span=span))
-        step = callee.describe(binding.labels)
-        raise SpecError(errors.UnsupportedValue(step, *error.args, span=span))
+        run = partial(self._call, callee, binding, instance)
+        raise self._rejections.unfreezable(Call(callee, binding.labels, run), instance, error)
 
     def reject_dict_order(
         self, callee: Callee, labels: tuple[PyObject, ...], state: InternedState
@@ -546,8 +535,7 @@ class MethodRunner:
             for binding in self.bindings(callee, state):
                 self.run_choices(callee, binding, state, [])
 
-        span = self._line(callee, run, lambda: self.control.saw_ties)
-        raise SpecError(errors.DroppedDictOrder(callee.describe(labels), span=span))
+        raise self._rejections.dict_order(Call(callee, labels, run))
 
     def reject_nondeterminism(
         self,
@@ -560,36 +548,7 @@ class MethodRunner:
         observe = partial(self._observe, state, self.selection)
         self.cache_audit.check(SUCCESSORS, observe)
         self._address_audit.check(state, observe)
-        differing: list[Transition] = []
-        for _ in range(_MAX_ATTEMPTS):
-            again = repeat()
-            differing = comparison.differing(transitions, again, comparison.comparable)
-            if differing:
-                self._check_redefined_classes(differing[0], again)
-                break
-        # If no step has varied again, name the first, or else `@init`.
-        index, labels = INIT_ACTION, ()
-        if candidates := differing or transitions:
-            index, labels = candidates[0].action, candidates[0].arguments
-        callee = self.callee(index)
-        raise SpecError(errors.Nondeterminism(callee.describe(labels), span=callee.method.span))
-
-    def _check_redefined_classes(self, step: Transition, again: list[Transition]) -> None:
-        """Reject the spec if `again` lacks a class of the step's target, but has its namesake."""
-        later = self._target_classes(again)
-        names = {cls.__qualname__ for cls in later}
-        for cls, place in self._target_classes([step]).items():
-            if cls not in later and cls.__qualname__ in names:
-                callee = self.callee(step.action)
-                call = callee.describe(step.arguments)
-                raise SpecError(errors.redefined_class(call, cls, place, callee.method.span))
-
-    def _target_classes(self, transitions: list[Transition]) -> dict[type, str]:
-        instances, classes = self.instances, dict[type, str]()
-        for target in map(_target, transitions):
-            if not isinstance(target, StepError):
-                classes |= held_classes(instances.named_fields(instances.eager_instance(target)))
-        return classes
+        self._rejections.reject_nondeterminism(transitions, repeat)
 
     def check_reverse_order(
         self,
@@ -625,19 +584,7 @@ class MethodRunner:
         # Blame the order only if the canonical order gives the same result twice.
         if comparison.fingerprint(repeat()) != comparison.fingerprint(transitions):
             self.reject_nondeterminism(state, transitions, repeat)
-        control.saw_set_order = False
-        span = self._line(callee, repeat, lambda: control.saw_set_order)
-        step, culprit = callee.describe(binding.labels), self._describe_reordered_sets(state)
-        raise SpecError(errors.SetOrderDependence(step, culprit, span=span))
-
-    def _describe_reordered_sets(self, state: InternedState | None) -> str:
-        """Name the sets that a library may have iterated over, since no line shows which."""
-        instances = self.instances
-        if state is None or not instances.heap.set_layouts.has_other_orders:
-            return "a set"
-        fields = instances.named_fields(instances.instance_over(state))
-        paths = "` or `".join(dict.fromkeys(set_paths(fields, instances.heap.by_id)))
-        return f"a set, probably `{paths}`" if paths else "a set"
+        raise self._rejections.set_order(Call(callee, binding.labels, repeat), state)
 
 
 def in_source_order(transitions: list[Transition]) -> list[Transition]:
