@@ -142,6 +142,11 @@ class StepControl:
         """Return the key of an object in the canonical order."""
         return self.keys.get(id(obj)) or sort_key(obj, self.key)
 
+    def note_positions(self, members: Iterable[PyObject]) -> None:
+        """Have `by_position` keep this order, until `positions` is cleared for another instance."""
+        for member in members:  # An entry holds its object, so that the `id` is not reused.
+            self.positions.setdefault(id(member), (len(self.positions), member))
+
     def by_position(self, members: PyObject) -> PyObject:
         """Order `members` so that a stable sort breaks their ties alike in each run of a step."""
         if not self.positions:

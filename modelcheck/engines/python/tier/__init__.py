@@ -18,6 +18,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     graph/                      the same for a state that is an object graph, and not trees
     layouts                     the position of each field within a state
     aliasing, frames            objects that two places share; the saved locals of processes
+    suffixes                    that sharing as one more integer of a state
     bounds, globals_monitor     detect a value out of bounds; a change outside the state
     globals_snapshot            find the objects to watch for such a change
     object_watcher              how to watch each kind of object

@@ -14,17 +14,16 @@ For example, with the fields `a` and `b`, after `self.a = [[]]; self.b = self.a[
 one alias, from the place (1,) to the target (0, 0).  To thaw `a`, the thawer builds the outer list
 from its parts and remembers the object at (0, 0); thawing `b` returns that object.
 
-The fields that aliases connect form a *group*.  What a run can learn from a field is determined by
-its node and the aliases of its group, so the caches test both.  A step that touches one field of a
-group may change them all: it reads and freezes the whole group, and replaces the group's aliases.
+The invariant is that a pattern depends only on the structure of the state, never on addresses, or
+two runs of one step would give different states.  `suffixes.py` stores it in the state.
 
-A state with a pattern has one more integer after its nodes, the id of its `Suffix`.  A pattern must
-depend only on the structure of the state, never on addresses, or two runs of one step would give
-different states.  *Node*, *thaw* and *order mask* are defined in `heap.py`.
-
-A *frame* holds the locals that a process saves between its steps.  If *references are tracked*, a
-step may mutate a field's object through such a local.  Any other mutation of a shared object is
-caught by `runs.py`.
+The heap *freezes* an object into a *node*, the number of its value, and *thaws* a node into a new
+object.  Unless the node is a leaf, `heap.parts[node]` is its shape and its children: first the
+items, or for a mapping all keys and then all values, and last the attributes in `shape.names`.
+The members of a set are sorted there.  So are the entries of a dict, unless bit 0 of its *order
+mask* says that the spec may observe their order.  `heap.child_order` gives that permutation, and
+`heap.child_masks` the masks of the children.  `heap.immutable` maps each deeply immutable node to
+the one object that all states use for it.
 
 The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 `tests/verdicts/test_saved_locals.py`.
@@ -33,40 +32,18 @@ The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Container, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Mapping, Sequence
 from types import MethodType
-from typing import Final, NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias
 
-from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.entries import Entries, Table, memoised
+from modelcheck.engines.python.tier.entries import Entries
 from modelcheck.engines.python.tier.heap import EVERY_ORDER, Heap, Node
+from modelcheck.engines.python.tier.suffixes import Alias, Path, Pattern, Suffix, has_tied_members
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, Shape, compose
 
-Path: TypeAlias = tuple[int, ...]
-"""A field's index, and then a child's index in each node."""
-
-
-class Alias(NamedTuple):
-    """The object at `place` is the one at `target`, or the constant with that `id`."""
-
-    place: Path
-    target: Path | int
-    has_identity: bool
-    """Whether `==` can tell the object from a copy.
-
-    If not, `PythonTierInstances.split` may drop the alias from the state that the search sees.
-    """
-
-
 _Constants: TypeAlias = Mapping[int, tuple[PyObject, str]]
 """Each module constant and its name, by its `id`."""
-Pattern: TypeAlias = tuple[Alias, ...]
-"""The aliases of a state, in the order in which `find_pattern` meets them."""
-
-NO_SHARING: Final = 0
-"""The suffix without aliases or a mirror.  Only the step cache appends it to a state."""
 
 
 class Plan(NamedTuple):
@@ -109,122 +86,6 @@ def make_plan(heap: Heap, entries: Entries, node: Node) -> Plan | None:
     return Plan(cls, prototype, holes)
 
 
-class Suffix:
-    """What a state has besides its nodes: its pattern, and its mirror (`comparison.py`)."""
-
-    def __init__(self, pattern: Pattern, mirror: InternedState | None) -> None:
-        self.pattern, self.mirror = pattern, mirror
-        self.targets = {alias.place: alias.target for alias in pattern}
-        self.prefixes: dict[Path, dict[int, Path]] = {}
-        """The places above an alias or a target, parents first, with the children on the way.
-
-        For the target (0, 2), this is `{(0,): {2: (0, 2)}}`.  Only the objects at these places have
-        to be built part by part.
-        """
-        self.groups: dict[int, set[int]] = {}
-        """The group of each field that is in one."""
-        for place, target, _ in pattern:
-            ends = [place] if isinstance(target, int) else [place, target]
-            for end in ends:
-                for depth in range(1, len(end)):
-                    self.prefixes.setdefault(end[:depth], {})[end[depth]] = end[: depth + 1]
-            # Merge the groups of the fields at both ends.  A new field starts as its own group.
-            group: set[int] = set()
-            for field, *_ in ends:
-                group.update(self.groups.get(field, [field]))
-            self.groups.update(dict.fromkeys(group, group))
-
-
-class SuffixTable(list[Suffix]):
-    """The suffixes by their ids, with the tables by which the step cache tests and edits them.
-
-    `order` has the fields as `find_pattern` is given them.  It ends with `holders`, the fields that
-    hold the frames of processes, if references are tracked (`instances.py`).  So no alias in
-    another field has its target there.
-    """
-
-    def __init__(self, order: Sequence[int], holders: Container[int]) -> None:
-        self.order = order
-        self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
-        self.intern(pattern=())  # This gets the id `NO_SHARING`.
-        self.with_extra_order: set[tuple[int, Node]] = set()
-        """The `(field, node)` pairs that keep a dict's order only because a saved local sees it.
-
-        `instances.py` adds them when it handles `AmbiguousOrder`.  The next step may have to drop
-        that order without touching the field, so such a state is not separable.
-        """
-        self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
-        """For each field, a table from a suffix to that of the field's group alone.
-
-        A *table* is a memoised function, here between the ids of suffixes.  A cached run that has
-        frozen the field is reused only in states for which the table gives the same answer.
-        """
-        self._holders = holders
-        self.read_probes = self.probes | {
-            field: memoised(partial(self._field_aliases, field))
-            for field in order
-            if holders and field not in holders
-        }
-        """Like `probes`, for a run that only reads the field.
-
-        Such a run cannot tell whether a saved local refers to the field, so these tables ignore the
-        aliases in frames, and the run is reused in more states.
-        """
-        self.edits = memoised(self._edit)
-        """`edits((fields, pattern))` is a table from the suffix before a step to that after it.
-
-        `fields` must consist of whole groups, and `pattern` replaces their aliases.  The result has
-        no mirror: `comparison.with_mirrors` adds one later.
-        """
-
-    def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
-        if (pattern, mirror) not in self._ids:
-            self.append(Suffix(pattern, mirror))
-            self._ids[pattern, mirror] = len(self) - 1
-        return self._ids[pattern, mirror]
-
-    def is_separable(self, heap: Heap, state: InternedState) -> bool:
-        """Return whether each field thaws alike whatever the others hold, and in any order.
-
-        Only such a state can be thawed lazily, and have its steps memoised.
-        """
-        suffix = self[state[-1]]  # The state must have one.
-        if suffix.mirror is not None or not self.with_extra_order.isdisjoint(enumerate(state)):
-            return False
-        nodes: dict[Path, Node] = {(field,): state[field] for field in suffix.groups}
-        for prefix, branches in suffix.prefixes.items():
-            shape, children = heap.parts[nodes[prefix]]
-            if shape.is_set and _has_tied_members(shape, children):
-                return False
-            for index, place in branches.items():
-                nodes[place] = children[index]
-        # The nodes differ if only the target keeps the order of a dict.
-        pairs = suffix.targets.items()
-        return all(
-            isinstance(target, int) or nodes[place] == nodes[target] for place, target in pairs
-        )
-
-    def _group_aliases(self, field: int, suffix: int) -> int:
-        """Return the suffix that has only the aliases of a field's group."""
-        group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
-        return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
-
-    def _field_aliases(self, field: int, suffix: int) -> int:
-        """Like `_group_aliases`, but first drop the aliases within the holders."""
-        aliases = (alias for alias in self[suffix].pattern if alias.place[0] not in self._holders)
-        return self.probes[field](self.intern(tuple(aliases)))
-
-    def _edit(self, change: tuple[frozenset[int], Pattern]) -> Table:
-        return memoised(partial(self._replaced, *change))
-
-    def _replaced(self, fields: frozenset[int], new: Pattern, suffix: int) -> int:
-        """Return the suffix with `new` in place of the aliases within `fields`."""
-        kept = [alias for alias in self[suffix].pattern if alias.place[0] not in fields]
-        # Restore the order of `find_pattern`, so that equal sharing has one id.
-        aliases = sorted((*kept, *new), key=lambda alias: self.order.index(alias.place[0]))
-        return self.intern(tuple(aliases))
-
-
 class AmbiguousOrder(Exception):
     """A dict is shared by the two places in `args`, and only the second keeps its order.
 
@@ -256,7 +117,7 @@ def find_pattern(
     ) -> Sequence[int]:
         """Return, for each child of a set's or mapping's node, its position in the object."""
         order = heap.child_order(shape, nodes, mask)
-        if not _has_tied_members(shape, nodes):
+        if not has_tied_members(shape, nodes):
             return order
         # Members with one node tie.  Their addresses must not decide the pattern, so order them by
         # where else they occur.  Those that occur only in sets come first.
@@ -325,11 +186,6 @@ def _ranks_outside_sets(heap: Heap, roots: list[PyObject]) -> dict[int, int]:
     return ranks
 
 
-def _has_tied_members(shape: Shape, nodes: Sequence[Node]) -> bool:
-    """Return whether a set has distinct members with equal contents, and so with one node."""
-    return shape.is_set and not shape.names and len({*nodes}) < len(nodes)
-
-
 class SharedThawer:
     """Thaws the fields of one state so that they share objects as a pattern says.
 
@@ -379,13 +235,9 @@ class SharedThawer:
             self.thaw(branches[index], child) if index in branches else thawers[child]()
             for index, child in enumerate(children)
         ]
-        if _has_tied_members(shape, children):
-            # Sort keys cannot order these members, so `StepControl` iterates over them by these
-            # positions.  An entry holds its object, so that the `id` is not reused.
-            # `PythonTierInstances.reset` clears the table.
-            positions = self._heap.control.positions
-            for part in parts:
-                positions.setdefault(id(part), (len(positions), part))
+        if has_tied_members(shape, children):
+            # Sort keys cannot order these members, so iterate in the order of their places.
+            self._heap.control.note_positions(parts)
         return compose(shape, parts)
 
 

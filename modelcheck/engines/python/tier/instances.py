@@ -38,7 +38,7 @@ from typing import Final, NoReturn
 from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.choice_enumeration import InstanceFactory, InternedState, OutOfBounds
-from modelcheck.engines.python.tier import aliasing
+from modelcheck.engines.python.tier import aliasing, suffixes
 from modelcheck.engines.python.tier.addresses import refuse_stored_address
 from modelcheck.engines.python.tier.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.bounds import NodeBounds
@@ -144,7 +144,7 @@ class PythonTierInstances(InstanceFactory):
         if self.tracks_references:  # so that each alias between two fields is listed as such
             slots.sort(key=lambda slot: slot.index in self.processes)
         holders = self.processes if self.tracks_references else ()
-        self._suffixes = aliasing.SuffixTable([slot.index for slot in slots], holders)
+        self._suffixes = suffixes.SuffixTable([slot.index for slot in slots], holders)
         self.suffix_edits: tuple[tuple[int, Table], ...] = ()
         """The edit of the suffix by the last step to be frozen, if it has touched any sharing."""
         self._is_separable = memoised(partial(self._suffixes.is_separable, self.heap))
@@ -339,7 +339,7 @@ class PythonTierInstances(InstanceFactory):
 
         Raises: `OutOfBounds`; `Unfreezable`.
         """
-        suffix = state[-1] if len(state) > self.size else aliasing.NO_SHARING
+        suffix = state[-1] if len(state) > self.size else suffixes.NO_SHARING
         groups = self._suffixes[suffix].groups
         if groups:
             touched = {index for index in groups if self._is_touched(self._slots[index], instance)}
@@ -371,7 +371,7 @@ class PythonTierInstances(InstanceFactory):
                 pattern = self._find_pattern(instance, nodes) if is_shared else ()
                 edit = self._suffixes.edits((written, pattern))
                 suffix, self.suffix_edits = edit(suffix), ((self.size, edit),)
-        return tuple(nodes) if suffix == aliasing.NO_SHARING else (*nodes, suffix)
+        return tuple(nodes) if suffix == suffixes.NO_SHARING else (*nodes, suffix)
 
     def _is_touched(self, slot: Slot, instance: PyObject) -> bool:
         """Return whether a field has been thawed or assigned, or its component replaced."""
@@ -551,7 +551,7 @@ class PythonTierInstances(InstanceFactory):
 
     # Sharing
 
-    def _find_pattern(self, instance: PyObject, nodes: list[Node]) -> aliasing.Pattern:
+    def _find_pattern(self, instance: PyObject, nodes: list[Node]) -> suffixes.Pattern:
         """Return the sharing in an instance.  It may replace `nodes` by ones that keep dict order.
 
         Raises: `Unfreezable`; `HeldReference`.
@@ -570,7 +570,7 @@ class PythonTierInstances(InstanceFactory):
                 for slot, obj in fields:
                     if (node := self.heap.freeze(obj, EVERY_ORDER)) != nodes[slot.index]:
                         nodes[slot.index] = node
-                        self._suffixes.with_extra_order.add((slot.index, node))
+                        self._suffixes.note_extra_order(slot.index, node)
                 self.writes[:] = [(index, nodes[index]) for index, _ in self.writes]
                 roots = [(slot.index, obj, nodes[slot.index], -1) for slot, obj in fields]
                 return aliasing.find_pattern(self.heap, self._plans, roots, self.globals.constants)
@@ -595,14 +595,14 @@ class PythonTierInstances(InstanceFactory):
         if self.processes and PRESUMES_COPIES.get():
             raise HeldReference
 
-    def is_reference(self, alias: aliasing.Alias) -> bool:
+    def is_reference(self, alias: suffixes.Alias) -> bool:
         """Return whether an alias is in a saved local, and has CPython's meaning."""
         return self.tracks_references and alias.place[0] in self.processes
 
-    def _suffix_of(self, state: InternedState) -> aliasing.Suffix:
-        return self._suffixes[state[-1] if len(state) > self.size else aliasing.NO_SHARING]
+    def _suffix_of(self, state: InternedState) -> suffixes.Suffix:
+        return self._suffixes[state[-1] if len(state) > self.size else suffixes.NO_SHARING]
 
-    def pattern_of(self, state: InternedState) -> aliasing.Pattern:
+    def pattern_of(self, state: InternedState) -> suffixes.Pattern:
         return self._suffix_of(state).pattern
 
     def is_in_group(self, state: InternedState, field: int) -> bool:
@@ -631,7 +631,7 @@ class PythonTierInstances(InstanceFactory):
             return state[:-1], True
         return (*state[:-1], self._suffixes.intern(observable)), observable != pattern
 
-    def describe_place(self, state: InternedState, place: aliasing.Path | int) -> str:
+    def describe_place(self, state: InternedState, place: suffixes.Path | int) -> str:
         """Return the expression for a place of the state, or for a constant."""
         if isinstance(place, int):
             return self.globals.constants[place][1]

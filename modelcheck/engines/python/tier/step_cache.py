@@ -19,7 +19,7 @@ only a miss makes.  Too many reads cost hits; too few give wrong successors, and
 `holds`.  Decision 037 lists the traps.
 
 A state in which objects are shared has a *suffix*, one more integer that describes the sharing
-(`aliasing.py`).  Such states have caches of their own, in which runs probe and edit the suffix like
+(`suffixes.py`).  Such states have caches of their own, in which runs probe and edit the suffix like
 a field.  `group_probes` gives the probes for the sharing of the fields that a run has read.  An
 action that creates sharing (`runner.sharers`) uses those caches in every state.
 
@@ -34,7 +34,6 @@ from functools import partial
 
 from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier.aliasing import NO_SHARING
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
 from modelcheck.engines.python.tier.entries import Probe, fields_of, memoised
 from modelcheck.engines.python.tier.runs import (
@@ -44,6 +43,7 @@ from modelcheck.engines.python.tier.runs import (
     in_source_order,
     new_tuple,
 )
+from modelcheck.engines.python.tier.suffixes import NO_SHARING
 
 
 class StepCache:

@@ -1,0 +1,182 @@
+"""Intern the sharing of a state as one integer, which cached steps test and edit like a field.
+
+A state is a tuple with a *node* for each field: the number of its value in the heap, where
+`heap.parts[node]` gives its shape and the nodes of its children.  Nodes do not say which *places*
+(paths of child indexes) hold one and the same object.  A *pattern* of aliases does, which
+`aliasing.find_pattern` computes.  A state may also have a *mirror*: the state that the same steps
+reach if sets are iterated in reverse.  With either, it ends with one more integer, its *suffix*.
+
+The fields that aliases connect form a *group*.  What a run can learn from a field is determined by
+its node and the aliases of its group, so the caches test both.  A step that touches one field of a
+group may change them all: it reads and stores the whole group, and replaces the group's aliases.
+
+For example, let `b` be an alias of `a`, and `d` one of `c`.  The step `self.b = []` is cached under
+the answer of `probes[b]`, the suffix with the first alias alone.  Its effect includes
+`edits(({a, b}, ()))`, which removes that alias.  So it is reused whether or not `d` is `c`, and
+leaves that as it is.
+
+The invariant is that equal sharing has one id, whether it comes from a run or from an edit.
+
+A *frame* holds the locals that a process saves between its steps.  If *references are tracked*, a
+step may mutate a field's object through such a local.
+
+The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
+`tests/verdicts/test_saved_locals.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from functools import partial
+from typing import Final, NamedTuple, TypeAlias
+
+from modelcheck.engines.python.choice_enumeration import InternedState
+from modelcheck.engines.python.tier.entries import Table, memoised
+from modelcheck.engines.python.tier.heap import Heap, Node
+from modelcheck.runtime.structure import Shape
+
+Path: TypeAlias = tuple[int, ...]
+"""A field's index, and then a child's index in each node."""
+
+
+class Alias(NamedTuple):
+    """The object at `place` is the one at `target`, or the constant with that `id`."""
+
+    place: Path
+    target: Path | int
+    has_identity: bool
+    """Whether `==` can tell the object from a copy.
+
+    If not, `PythonTierInstances.split` may drop the alias from the state that the search sees.
+    """
+
+
+Pattern: TypeAlias = tuple[Alias, ...]
+"""The aliases of a state, in the order in which `find_pattern` meets them."""
+
+NO_SHARING: Final = 0
+"""The suffix without aliases or a mirror.  Only the step cache appends it to a state."""
+
+
+class Suffix:
+    """What a state has besides its nodes: its pattern, and its mirror (`comparison.py`)."""
+
+    def __init__(self, pattern: Pattern, mirror: InternedState | None) -> None:
+        self.pattern, self.mirror = pattern, mirror
+        self.targets = {alias.place: alias.target for alias in pattern}
+        self.prefixes: dict[Path, dict[int, Path]] = {}
+        """The places above an alias or a target, parents first, with the children on the way.
+
+        For the target (0, 2), this is `{(0,): {2: (0, 2)}}`.  Only the objects at these places have
+        to be built part by part.
+        """
+        self.groups: dict[int, set[int]] = {}
+        """The group of each field that is in one."""
+        for place, target, _ in pattern:
+            ends = [place] if isinstance(target, int) else [place, target]
+            for end in ends:
+                for depth in range(1, len(end)):
+                    self.prefixes.setdefault(end[:depth], {})[end[depth]] = end[: depth + 1]
+            # Merge the groups of the fields at both ends.  A new field starts as its own group.
+            group: set[int] = set()
+            for field, *_ in ends:
+                group.update(self.groups.get(field, [field]))
+            self.groups.update(dict.fromkeys(group, group))
+
+
+class SuffixTable(list[Suffix]):
+    """The suffixes by their ids, with the tables by which the step cache tests and edits them.
+
+    `order` has the fields as `find_pattern` is given them.  It ends with `holders`, the fields that
+    hold the frames of processes, if references are tracked (`instances.py`).  So no alias in
+    another field has its target there.
+    """
+
+    def __init__(self, order: Sequence[int], holders: Container[int]) -> None:
+        self.order = order
+        self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
+        self.intern(pattern=())  # This gets the id `NO_SHARING`.
+        self._with_extra_order: set[tuple[int, Node]] = set()
+        self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
+        """For each field, a table from a suffix to that of the field's group alone.
+
+        A *table* is a memoised function, here between the ids of suffixes.  A cached run that has
+        frozen the field is reused only in states for which the table gives the same answer.
+        """
+        self._holders = holders
+        self.read_probes = self.probes | {
+            field: memoised(partial(self._field_aliases, field))
+            for field in order
+            if holders and field not in holders
+        }
+        """Like `probes`, for a run that only reads the field.
+
+        Such a run cannot tell whether a saved local refers to the field, so these tables ignore the
+        aliases in frames, and the run is reused in more states.
+        """
+        self.edits = memoised(self._edit)
+        """`edits((fields, pattern))` is a table from the suffix before a step to that after it.
+
+        `fields` must consist of whole groups, and `pattern` replaces their aliases.  The result has
+        no mirror: `comparison.with_mirrors` adds one later.
+        """
+
+    def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
+        if (pattern, mirror) not in self._ids:
+            self.append(Suffix(pattern, mirror))
+            self._ids[pattern, mirror] = len(self) - 1
+        return self._ids[pattern, mirror]
+
+    def note_extra_order(self, field: int, node: Node) -> None:
+        """Record that a field's node keeps the order of a dict only because a saved local sees it.
+
+        The next step may have to drop that order without touching the field, so a state with this
+        node is not separable.
+        """
+        self._with_extra_order.add((field, node))
+
+    def is_separable(self, heap: Heap, state: InternedState) -> bool:
+        """Return whether each field thaws alike whatever the others hold, and in any order.
+
+        Only such a state can be thawed lazily, and have its steps memoised.
+        """
+        suffix = self[state[-1]]  # The state must have one.
+        if suffix.mirror is not None or not self._with_extra_order.isdisjoint(enumerate(state)):
+            return False
+        nodes: dict[Path, Node] = {(field,): state[field] for field in suffix.groups}
+        for prefix, branches in suffix.prefixes.items():
+            shape, children = heap.parts[nodes[prefix]]
+            if shape.is_set and has_tied_members(shape, children):
+                return False
+            for index, place in branches.items():
+                nodes[place] = children[index]
+        # The nodes differ if only the target keeps the order of a dict.
+        pairs = suffix.targets.items()
+        return all(
+            isinstance(target, int) or nodes[place] == nodes[target] for place, target in pairs
+        )
+
+    def _group_aliases(self, field: int, suffix: int) -> int:
+        """Return the suffix that has only the aliases of a field's group."""
+        group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
+        return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
+
+    def _field_aliases(self, field: int, suffix: int) -> int:
+        """Like `_group_aliases`, but first drop the aliases within the holders."""
+        aliases = (alias for alias in self[suffix].pattern if alias.place[0] not in self._holders)
+        return self.probes[field](self.intern(tuple(aliases)))
+
+    def _edit(self, change: tuple[frozenset[int], Pattern]) -> Table:
+        return memoised(partial(self._replaced, *change))
+
+    def _replaced(self, fields: frozenset[int], new: Pattern, suffix: int) -> int:
+        """Return the suffix with `new` in place of the aliases within `fields`."""
+        kept = [alias for alias in self[suffix].pattern if alias.place[0] not in fields]
+        # Restore the order of `find_pattern`, so that equal sharing has one id.
+        aliases = sorted((*kept, *new), key=lambda alias: self.order.index(alias.place[0]))
+        return self.intern(tuple(aliases))
+
+
+def has_tied_members(shape: Shape, nodes: Sequence[Node]) -> bool:
+    """Return whether a set has distinct members with equal contents, and so with one node."""
+    return shape.is_set and not shape.names and len({*nodes}) < len(nodes)
