@@ -22,7 +22,7 @@ and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps
 
 The calls for one run come in this order:
 
-1. `ViewRecorder.start` for a step, or `claims.py` for a claim, sets `AttributeRecorder.instance`.
+1. `ViewRecorder.start` for a step, or `claims.py` for a claim, calls `start`.
 2. `instances.py` calls `open` on the first read of a field.
 3. After a step it calls `freeze`, and `ViewRecorder.changes` takes the `templates` for the cache.
    After a claim it calls `change`, to check that there is none.
@@ -30,6 +30,10 @@ The calls for one run come in this order:
    This must precede the check of the globals, to which the hooks look like changes to classes.
 
 On a later hit in the cache, `apply` computes the new node from the template.
+
+A *node* is the number of a value.  `heap.parts` gives its shape and children, and `heap.thawers`
+builds its object.  `heap.immutable` has the one object of each deeply immutable node, and
+`heap.by_id` is its inverse.  `heap.intern_ordered` is the inverse of `heap.parts`.
 
 An *order mask* says which dicts keep their order: `mask & 1` is for the object itself, and its
 children get `mask >> 1`.  `tests/unit/engines/python/tier/test_attributes.py` compares the memoised
@@ -210,7 +214,7 @@ class AttributeRecorder:
         self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, _CONTAINERS[dict]))
         # `_lazy` and the remaining tables describe the current run, and `stop` clears them.
         self.instance: PyObject = None
-        """The lazy instance of the recorded run.  Whoever sets it must call `stop`."""
+        """The lazy instance of the recorded run."""
         self.opened: dict[int, Node] = {}
         """The node of each field that the run has thawed with lazy objects."""
         self.templates: dict[int, Template | None] = {}
@@ -221,6 +225,10 @@ class AttributeRecorder:
         """The answer to the last probe of each place."""
         self._hooked: set[type] = set()
         """The classes that now have `_hook` as their `__getattribute__`."""
+
+    def start(self, instance: PyObject) -> None:
+        """Record a run on an instance of the spec, until `stop` or `read_everything`."""
+        self.instance = instance
 
     def stop(self) -> None:
         """End the recording and restore the classes.  Requires: no lazy object is used later."""
@@ -253,7 +261,7 @@ class AttributeRecorder:
     def open(self, field: int, node: Node, mask: int) -> PyObject:
         """Return the value of a field, with lazy objects.
 
-        Requires: `has_lazy_objects(node)`, and `instance` is set.
+        Requires: `has_lazy_objects(node)`, and `start` has been called.
         """
         self.opened[field] = node
         return self._read(self._roots(field), mask)
@@ -335,13 +343,20 @@ class AttributeRecorder:
         return self.opened[field] if template is None else self.apply(template, self.opened[field])
 
     def _is_same(self, place: _Place, template: Template) -> bool:
-        """Return whether a template leaves a place unchanged, given the recorded answers."""
+        """Return whether a template leaves a place unchanged, given the recorded answers.
+
+        Nodes are positive, and outlines with lazy objects negative.  So a template can equal an
+        answer only if that is the place's whole node, whichever probe gave it.  The run is reused
+        only in states with the same answer.  A needless `False` merely adds a patch.
+        """
         return template is place.unchanged or template == self._answers.get(place)
 
     def _template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
         """Return the template of an object that is now `depth` levels below a field.
 
         It is always correct to fall back on `heap.freeze`, which reads any lazy object in full.
+        Any other path must do what that would: give the same node once the template is applied,
+        and add each mutable object to `heap.visited` once for each place that holds it.
         """
         heap = self._heap
         if id(obj) in self._containers and depth < _MAX_DEPTH:
@@ -354,6 +369,7 @@ class AttributeRecorder:
         # the object's dicts would need other nodes.  At a greater depth, it might be nested too
         # deeply, which only freezing it would show.
         is_movable = place.field == field and origin.mask == mask and depth <= len(place.path)
+        # The class is the same: a spec that assigns to `__class__` gets no lazy objects.
         if not is_movable or (*attributes,) != origin.shape.names:
             return heap.freeze(obj, mask)
         heap.visited.append(id(obj))

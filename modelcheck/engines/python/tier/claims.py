@@ -137,7 +137,7 @@ class ClaimGuard:
     def _with_lazy_objects(self, view: PyObject, evaluate: Callable[[], PyObject]) -> PyObject:
         """Return `evaluate()`, recorded by attribute, and leave no lazy object in `view`."""
         instances, recorder = self._instances, self._instances.attributes
-        recorder.instance = view
+        recorder.start(view)
         try:
             result = evaluate()
             if recorder.opened and instances.is_unchanged(view):

@@ -16,7 +16,20 @@ an edit of `sent`.  Any later state that agrees on those two gets its successor 
 
 The invariant is that the stored reads determine the effects, and the outcome of the checks that
 only a miss makes.  Too many reads cost hits; too few give wrong successors, and perhaps a false
-`holds`.  Decision 037 lists the traps.
+`holds`.  So probes are widened to whole fields if an order may matter, and a run is not stored if
+it has a consequence that a hit would lack.  `docs/decisions/037-successor-cache.md` has the rules
+that the views follow.
+
+There are three caches.  An entry never becomes wrong, and each cache is emptied when it is full.
+
+    cache                    key                                    filled by
+    callee.cached_bindings   what the guards have read              `_record_bindings`
+    binding.effects          what the binding's runs have read      `_record_effects`
+    callee.enabled           all fields that any of those has read  `callee.look_up`, if all hit
+
+The first is not needed if the bindings are `fixed`.  The third only saves lookups in the other two.
+Its key is `callee.project(state)`, which `callee.note_reads` extends, emptying that cache.  A `put`
+stores nothing if every field was read whole, since no other state could use the entry.
 
 A state in which objects are shared has a *suffix*, one more integer that describes the sharing
 (`suffixes.py`).  Such states have caches of their own, in which runs probe and edit the suffix like
@@ -31,6 +44,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from functools import partial
+from typing import TypeAlias
 
 from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
@@ -45,28 +59,26 @@ from modelcheck.engines.python.tier.runs import (
 )
 from modelcheck.engines.python.tier.suffixes import NO_SHARING
 
+_Reads: TypeAlias = list[int | Probe]
+
 
 class StepCache:
     """Looks up the runs of each action, and records those that are missing.
 
     Spec code appends what it reads to the one list `instances.reads`.  So each `_record_` method
-    clears that list, runs the code, adjusts the list in place, and stores the result under it.
+    clears that list, runs the code, and derives the key of the result from the list.
     """
 
     def __init__(self, runner: MethodRunner) -> None:
         self._runner = runner
         self.has_all = False
-        """Whether the cache has all the transitions of the current state.
+        """Whether the cache has all the transitions of the state that `expand` was last given.
 
         If so, `steps.py` need not keep their fingerprint for its check of determinism, since it can
         ask the cache again.
         """
-        self.with_suffix: dict[int, Callee] = {}
-        """The copy of each action that holds its caches for states with a suffix.
-
-        The key is the action's index.  `steps.py` removes an entry if it has runs that were not
-        checked with dicts reversed, so any entry may be missing.
-        """
+        self._with_suffix: dict[int, Callee] = {}
+        """The copy of each action that holds its caches for states with a suffix, by index."""
         for callee in self._runner.actions:
             self._find_drawn_field(callee)
 
@@ -90,6 +102,10 @@ class StepCache:
             return in_source_order(transitions + self._steps(timeouts, state))
         return transitions
 
+    def forget_shared_runs(self, callee: Callee) -> None:
+        """Empty the caches that an action has for states with a suffix."""
+        self._with_suffix.pop(callee.index, None)
+
     def _steps(self, callees: list[Callee], state: InternedState) -> list[Transition]:
         """Return the transitions of some actions, each from its cache with or without a suffix."""
         runner = self._runner
@@ -101,10 +117,12 @@ class StepCache:
         for callee in callees:
             index = callee.index
             if has_suffix or index in runner.sharers:
-                if index not in self.with_suffix:
-                    self.with_suffix[index] = Callee(callee.method, index, runner.options)
-                    self._find_drawn_field(self.with_suffix[index])
-                self._add_steps([self.with_suffix[index]], padded, transitions, self._shared_target)
+                if index not in self._with_suffix:
+                    self._with_suffix[index] = Callee(callee.method, index, runner.options)
+                    self._find_drawn_field(self._with_suffix[index])
+                self._add_steps(
+                    [self._with_suffix[index]], padded, transitions, self._shared_target
+                )
             else:
                 self._add_steps([callee], state, transitions, tuple)
         return transitions
@@ -182,8 +200,8 @@ class StepCache:
         reads.clear()
         bindings = runner.bindings(callee, state, has_views=callee.uses_views)
         if self._may_break_ties(callee):
-            self._widen_reads(state)
-        reads += instances.group_probes(state, reads)
+            reads = self._widened(state, reads)
+        reads = [*reads, *instances.group_probes(state, reads)]
         callee.note_reads(reads)
         if not callee.cached_bindings.put(state, reads, bindings):
             self.has_all = False
@@ -205,12 +223,12 @@ class StepCache:
             backward = Recording(has_views, effects=[]) if has_views else UNRECORDED
             runner.check_reverse_order(callee, binding, state, out[start:], backward)
             if backward.effects is not None and _changes(backward.effects) != _changes(effects):
-                self._widen_reads(state)
+                reads = self._widened(state, reads)
         if self._may_break_ties(callee):
-            self._widen_reads(state)
+            reads = self._widened(state, reads)
         # The decision tree tests the reads in this order.
-        location = self._take_location_probe(callee)
-        reads[:] = *location, *reads, *runner.instances.group_probes(state, reads)
+        location, rest = self._split_location_probe(callee, reads)
+        reads = [*location, *rest, *runner.instances.group_probes(state, rest)]
         callee.note_reads(reads)
         # A run that raised or added a suffix has no effect to record, so it is not cached.  Nor is
         # any run once `needs_mirrors` is set.  That flag has `steps.py` also expand the state with
@@ -219,24 +237,25 @@ class StepCache:
         if not (is_complete and binding.effects.put(state, reads, effects)):
             self.has_all = False
 
-    def _take_location_probe(self, callee: Callee) -> list[Probe]:
-        """Remove the read of a frame that starts a process's action; return a probe of its class.
-
-        So an instance that waits at another label is disabled by one entry, whatever it holds.
+    def _split_location_probe(self, callee: Callee, reads: _Reads) -> tuple[_Reads, _Reads]:
+        """Split the reads of a process's action into a probe of its frame's class, and the rest.
 
         A *frame* holds the saved locals of a process, and its class says at which `yield` the
-        process waits.  For any other action, the result is empty.
+        process waits.  The generated action starts with a guard that looks up the frame only to
+        test its class, so the probe can replace that read.  Any later lookup is a read of its own.
+        An instance that waits elsewhere is thus disabled by one entry, whatever it holds.
+
+        For any other action, there is no such probe.
         """
         instances = self._runner.instances
         field = instances.heap.frames.field_of_action.get(callee.method.name)
-        match instances.reads:
+        match reads:
             case [(index, entry), *_] if (
                 index < instances.size and instances.field_name(index) == field
             ):
-                del instances.reads[0]
-                return [(index, instances.entries.class_probes(entry))]
+                return [(index, instances.entries.class_probes(entry))], reads[1:]
             case _:
-                return []
+                return [], reads
 
     def _may_break_ties(self, callee: Callee) -> bool:
         """Return whether a run may have depended on a dict order that states do not store."""
@@ -244,16 +263,15 @@ class StepCache:
             self._runner.instances.heap.has_unordered_dicts and callee in self._runner.tie_breakers
         )
 
-    def _widen_reads(self, state: InternedState) -> None:
-        """Replace each probe by a read of its whole field.
+    def _widened(self, state: InternedState, reads: _Reads) -> _Reads:
+        """Return the reads with each probe replaced by its whole field.
 
         Other orders of sets and dicts are tried only on a miss, and compared by their targets.
         Different edits can have one target here, and two in a state with other unread entries.
         """
-        instances, reads = self._runner.instances, self._runner.instances.reads
-        reads[:] = fields_of(reads)
-        # A dict that a saved local refers to is not reversed, so references matter too.
-        reads += instances.group_probes(state, reads, with_references=True)
+        fields: _Reads = [*fields_of(reads)]
+        # A dict that a saved local refers to is not reversed, so also probe the aliases in frames.
+        return [*fields, *self._runner.instances.group_probes(state, fields, with_references=True)]
 
 
 def _changes(effects: list[Effect]) -> set[frozenset[object]]:

@@ -158,12 +158,13 @@ class StepRunner:
             return self._expand_selection(state)
         previous = self._fingerprints.get(state, _UNEXPANDED)
         is_new = previous is _UNEXPANDED
-        self._cache.has_all = False
+        is_cached = False
         runner.output.is_muted = not is_new
         if state is None or is_replay or not runner.instances.tracks_reads(state):
             transitions = runner.expand(state)
         else:
             transitions = self._cache.expand(state)
+            is_cached = self._cache.has_all
         runner.output.is_muted = True
         callees_to_reverse = [*runner.tie_breakers]
         if is_new:
@@ -175,9 +176,7 @@ class StepRunner:
         elif previous is None and state is not None and is_replay:
             previous = comparison.fingerprint(self._cache.expand(state))
         fingerprint = (
-            None
-            if self._cache.has_all and previous is None
-            else comparison.fingerprint(transitions)
+            None if is_cached and previous is None else comparison.fingerprint(transitions)
         )
         if previous not in (None, fingerprint) or runner.chooser.has_diverged:
             runner.reject_nondeterminism(state, transitions, partial(runner.expand, state))
@@ -244,7 +243,7 @@ class StepRunner:
         if runner.instances.heap.has_unordered_dicts:
             # These runs are not repeated with dicts reversed, so no state may rely on them.
             for callee in runner.tie_breakers:
-                self._cache.with_suffix.pop(callee.index, None)
+                self._cache.forget_shared_runs(callee)
         return transitions
 
     def _check_shadow(self, shadow: InternedState) -> None:

@@ -235,7 +235,7 @@ class ViewRecorder:
 
         Requires: `instance` is lazy; `stop` follows, and after freezing `AttributeRecorder.stop`.
         """
-        self._instances.attributes.instance = instance
+        self._instances.attributes.start(instance)
         self._instance, self._control.view_of_field = instance, self._view
         self.accesses = 0
 
