@@ -115,7 +115,8 @@ class GlobalsMonitor:
 
         It cannot if a run has left a watched lock held, on which another run would block.
         """
-        return all([copies.restore() for copies in (self._library, *self._active)])  # noqa: C419  # each must run
+        self._library.install(ORIGINAL)  # first, since the other groups may refer to its objects
+        return all([copies.restore() for copies in (*self._active, self._library)])  # noqa: C419  # each must run
 
     def _check_identity_operand(self, obj: PyObject) -> PyObject:
         """Return an operand of `is`.  Raises: `ComparedValue` if interning could affect it.

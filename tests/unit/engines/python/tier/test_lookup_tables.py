@@ -36,10 +36,10 @@ def test_an_observable_default_is_a_modification(step: str, top: str) -> None:
 )
 def test_a_table_that_is_only_read_is_not_compared_after_each_run(table: str, read: str) -> None:
     program = declared_program(spec_with("self.n = 0", f"self.n = {read}", top=f"T = {table}"))
-    monitor = program.runtime.runner.instances.monitor
-    (found,) = (obj for obj, name in monitor.constants.values() if name == "T")
+    instances = program.runtime.runner.instances
+    (found,) = (obj for obj, name in instances.globals.constants.values() if name == "T")
     found.clear()
-    assert monitor.changed() is None
+    assert instances.monitor.changed() is None
 
 
 @pytest.mark.parametrize(
