@@ -73,11 +73,11 @@ def _is_trusted(namespace: Mapping[str, object]) -> bool:
     return is_standard_namespace(namespace) or _is_checker(namespace.get("__name__"))
 
 
-def _words(code: CodeType) -> Iterator[tuple[str, CodeType]]:
+def code_words(code: CodeType) -> Iterator[tuple[str, CodeType]]:
     """Yield the names and strings in some code, each with the innermost code that has it."""
     for word in (*code.co_names, *code.co_consts):
         if isinstance(word, CodeType):
-            yield from _words(word)
+            yield from code_words(word)
         elif isinstance(word, str):
             yield word, code
 
@@ -93,7 +93,7 @@ def named_globals(
     the function may look up computed names is yielded with all its variables.  The Python tier
     passes the user's modules as `others`, for a function whose own module it watches whole.
     """
-    home, words = function.__globals__, dict(_words(function.__code__))
+    home, words = function.__globals__, dict(code_words(function.__code__))
     pending: list[Mapping[str, Any]] = [home, *others, *_imported_namespaces(function, words)]
     seen: set[int] = set()
     for namespace in pending:  # grows during iteration
@@ -119,11 +119,14 @@ def _has_import(code: CodeType) -> bool:
 
 
 def _imported_namespaces(
-    function: FunctionType, words: Collection[str]
+    function: FunctionType, words: Mapping[str, CodeType]
 ) -> Iterator[Mapping[str, Any]]:
     """Yield the globals of the loaded modules that the body of a function may import."""
     if not _has_import(function.__code__) and _MODULE_LOOKUPS.isdisjoint(words):
         return
+    # `import a.b` also gives the function the package `a`, as a local variable.
+    for code in dict.fromkeys(words.values()):
+        yield from _namespaces(map(sys.modules.get, code.co_varnames + code.co_cellvars))
     # An import may be relative, so try each word below every enclosing package.
     package = str(function.__globals__.get("__package__")).split(".")
     for length in range(len(package) + 1):

@@ -505,3 +505,84 @@ def test_nondeterminism_beside_a_loop_over_a_set_blames_its_own_action(
     monkeypatch.setattr(sys, "draws", iter([0, 1, 2]), raising=False)
     draw = "@action;;def draw(self): self.x = len(list({1, 2})) + next(lib.sys.draws, 0)"
     assert "`draw()`" in check("import sys", "self.x = 0", "pass", extra=draw)
+
+
+Install: TypeAlias = Callable[[str, str], None]
+
+
+@pytest.fixture
+def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Install]:
+    """Put a package, given by its name and source, on the path without importing it."""
+    names: list[str] = []
+
+    def write(name: str, source: str) -> None:
+        (folder := tmp_path.joinpath("path", *name.split("."))).mkdir(parents=True)
+        (folder / "__init__.py").write_text(source)
+        monkeypatch.syspath_prepend(tmp_path / "path")
+        names.append(name)
+
+    yield write
+    for name in names:
+        sys.modules.pop(name, None)
+
+
+@pytest.mark.parametrize("check", ["src"], indirect=True)
+@pytest.mark.parametrize(
+    ("statement", "afterwards"),
+    [
+        ("import late as it", ""),
+        ("from late import it", ""),
+        ("import late as it", "import late.it"),
+    ],
+)
+def test_a_change_by_the_run_that_first_imports_a_library_is_seen(
+    check: Check, install: Install, statement: str, afterwards: str
+) -> None:
+    install("late", "SEEN = set()")
+    install("late.it", "SEEN = set()")
+    step = f"{statement}; it.SEEN.add(1); {afterwards}"
+    read = f"@action;;def read(self): {statement}; self.x = 0 if it.SEEN else 1"
+    assert "MC402" in check("", "self.x = 0", step, "self.x == 0", read)
+
+
+@pytest.mark.parametrize("check", ["src"], indirect=True)
+@pytest.mark.parametrize(
+    ("init", "use", "expected"),
+    [
+        ("", "late.MEMO.setdefault(0, late.ROWS[2][0])", "holds"),
+        ("", "late.ROWS[2].pop() if late.ROWS[2] else 0", "MC402"),
+        ("import late", "len(late.ROWS)", "MC402"),
+    ],
+)
+def test_the_imports_of_one_run_may_initialise_each_other(
+    check: Check, install: Install, init: str, use: str, expected: str
+) -> None:
+    install("late", "import random\nMEMO, ROWS, RANDOM = {}, {0: [], 1: []}, random.Random(0)")
+    install("late.plugin", "import late\nlate.ROWS[2] = [1]\nlate.RANDOM.random()")
+    finders, step = [*sys.meta_path], f"import late.plugin; late.RANDOM; self.x = {use}"
+    assert expected in check("", f"self.x = 0; {init}", step)
+    assert sys.meta_path == finders
+
+
+@pytest.mark.parametrize("check", ["site-packages"], indirect=True)
+@pytest.mark.parametrize(
+    ("decorator", "clear"), [("cache", "get.cache_clear"), ("lru_cache", "clear")]
+)
+@pytest.mark.parametrize(("use", "expected"), [("add(1)", "MC402"), ("copy()", "holds")])
+def test_the_values_of_a_refilled_cache_are_watched(
+    check: Check, decorator: str, clear: str, use: str, expected: str
+) -> None:
+    library = f"import functools\n@functools.{decorator}\ndef get(): return set()\n"
+    library += "clear = get.cache_clear"
+    refill, extra = f"lib.{clear}(); lib.get()", f"@action;;def use(self): lib.get().{use}"
+    assert expected in check(library, "self.x = 0", refill, "not lib.get()", extra)
+
+
+@pytest.mark.parametrize("check", ["src"], indirect=True)
+def test_a_late_import_with_a_standard_name_may_compare_identities(
+    check: Check, install: Install
+) -> None:
+    install("tabnanny", "def same(a, b): return a is b")
+    same = "def same(self): import tabnanny; return tabnanny.same(self.a, self.b)"
+    init = "self.a = []; self.b = []"
+    assert check("", init, "self.b = self.a", "not self.same()", same) == "violated"

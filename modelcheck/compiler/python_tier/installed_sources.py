@@ -16,11 +16,12 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Collection, Sequence
-from importlib.machinery import EXTENSION_SUFFIXES
+from importlib.machinery import EXTENSION_SUFFIXES, PathFinder
 from pathlib import Path
 from typing import Final
 
 from modelcheck.compiler.python_tier.effects import last_name
+from modelcheck.lang.order import is_standard_namespace
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import walk
@@ -47,6 +48,15 @@ def imported_packages(nodes: Sequence[ast.AST]) -> dict[ast.AST, str]:
         elif isinstance(node, ast.ImportFrom) and not node.level:
             packages[node] = _top_level(node.module or "")
     return packages
+
+
+def has_namesake(standard_name: str) -> bool:
+    """Return whether a standard module's name would import another, like a user's `sched.py`."""
+    if standard_name in sys.modules:
+        return not is_standard_namespace(getattr(sys.modules[standard_name], "__dict__", {}))
+    file = getattr(PathFinder.find_spec(standard_name), "origin", None)
+    namespace = {"__name__": standard_name, "__file__": file}
+    return file is not None and not is_standard_namespace(namespace)
 
 
 def _top_level(module_name: str) -> str:

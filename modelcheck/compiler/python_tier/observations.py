@@ -27,7 +27,7 @@ from modelcheck.compiler.python_tier.effects import (
     has_default_dicts,
     last_name,
 )
-from modelcheck.compiler.python_tier.installed_sources import imported_packages
+from modelcheck.compiler.python_tier.installed_sources import has_namesake, imported_packages
 from modelcheck.ir import collection_methods as methods
 from modelcheck.ir.collection_methods import Effect, Result, methods_returning, methods_with
 from modelcheck.lang import Spec
@@ -373,9 +373,11 @@ def unknown_imports(
     nodes: Sequence[ast.AST], modules: Sequence[UserModule], trusted: Iterable[str]
 ) -> list[ast.AST]:
     """Return the imports of code that is not analysed, `trusted` or a known package."""
-    known = {*trusted, *KNOWN_PACKAGES}
+    packages = imported_packages(nodes)
+    shadowed = filter(has_namesake, sys.stdlib_module_names.intersection(packages.values()))
+    known = {*trusted, *KNOWN_PACKAGES}.difference(shadowed)
     known.update(module.name.partition(".")[0] for module in modules)
-    return [node for node, name in imported_packages(nodes).items() if name not in known]
+    return [node for node, name in packages.items() if name not in known]
 
 
 class _OrderAnalysis(EffectAnalysis):

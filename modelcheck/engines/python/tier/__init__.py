@@ -21,6 +21,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     suffixes                    that sharing as one more integer of a state
     bounds, globals_monitor     detect a value out of bounds; a change outside the state
     globals_snapshot            find the objects to watch for such a change
+    late_imports                report a module that a run imports, before the run uses it
     object_watcher              how to watch each kind of object
     shallow_copies              compare objects with their copies, and undo a change
     library_versions            accept a change in a library, and undo it later

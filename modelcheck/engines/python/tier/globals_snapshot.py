@@ -36,13 +36,14 @@ import os
 import sys
 import types
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterable, Mapping
+from contextlib import contextmanager, suppress
 from itertools import filterfalse
 from types import CodeType, FunctionType
 from typing import NamedTuple
 
 from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
+from modelcheck.engines.python.tier.late_imports import ImportHook
 from modelcheck.engines.python.tier.library_versions import VersionedCopies
 from modelcheck.engines.python.tier.object_watcher import Named, ObjectWatcher, variables
 from modelcheck.engines.python.tier.shallow_copies import ShallowCopies, is_special
@@ -114,6 +115,7 @@ class GlobalsSnapshot:
 
         self._module_count = len(sys.modules)
         """The number of modules when last checked, by which an import in a run is noticed."""
+        self._import_hook = ImportHook(self._around_import)
 
         # The state of the two searches
         self._entered_modules: set[str] = set()
@@ -142,7 +144,7 @@ class GlobalsSnapshot:
         self._unwatchable: dict[int, Unfreezable] = {}
         """The objects of the user's libraries that reject the spec only once they are used."""
         self._forbidden: dict[str | CodeType, Unfreezable] = {}
-        """The names and the functions that lead to those objects; see `guarded`."""
+        """The names and the functions that lead to those objects; see `_traced`."""
         self.held: dict[int, PyObject] = {}
         """What modules, classes and caches hold, by `id`, apart from the defaults of fields."""
         root = description.root
@@ -245,13 +247,19 @@ class GlobalsSnapshot:
                     self._forbidden[name] = tainted[id(obj)]
 
     def guarded(self, run: Callable[[], PyObject]) -> PyObject:
+        """Return `run()`, and watch each library from its import onwards.  Raises: `SpecError`."""
+        sys.meta_path.insert(0, self._import_hook)
+        try:
+            return self._traced(run) if self._forbidden else run()
+        finally:
+            sys.meta_path.remove(self._import_hook)
+
+    def _traced(self, run: Callable[[], PyObject]) -> PyObject:
         """Return `run()`.  Raises: `SpecError` if code runs that names an unwatchable object.
 
         A user's library may hold such an object for code that the spec never calls.  So the run is
         traced, and only the functions that it has entered are searched for forbidden names.
         """
-        if not self._forbidden:
-            return run()
         called: dict[CodeType, None] = {}
 
         def note_call(frame: types.FrameType, event: PyObject, argument: object) -> PyObject:
@@ -308,6 +316,17 @@ class GlobalsSnapshot:
             self._roots.append(obj)
             reached.append(_Reached(obj, name, group))
         return reached
+
+    @contextmanager
+    def _around_import(self) -> Generator[None]:
+        """Watch what the block imports, before the rest of the run can change it."""
+        with self.library.initialising(self._watch_new_global):
+            yield
+        self._watch_late_imports()
+
+    def _watch_new_global(self, obj: PyObject, name: str) -> None:
+        self._roots.append(obj)
+        self._search([_Reached(obj, name, self.library)])
 
     def _watch_late_imports(self) -> None:
         """Follow the `import` statements within functions again, now that more have run."""
@@ -433,23 +452,30 @@ class GlobalsSnapshot:
     def update_libraries(self) -> str | None:
         """Accept what a run has changed in libraries, and watch what it has added or imported.
 
-        Return the name of a change that must be examined.  A new module or object is copied as the
-        run has left it, so what that same run has done to it is not seen.
+        Return the name of a change that must be examined.  A new object, or a module that the
+        import hook has missed, is copied as the run has left it, which hides that run's changes.
         """
         if len(sys.modules) != self._module_count:
             self._watch_late_imports()
+        if self._watcher.may_clear_caches:
+            # No version can put a dropped value back into its cache, so the audit would not see
+            # the effect of a change to it.  Allow none.
+            self._watch_cached(self._watcher.take_refilled_values(), self.strict)
         added, name = self._watcher.take_new_cached_values(), None
         if change := self.library.accept_changes():
             name = change.name
             added += change.new_items
         if added:
-            roots = (
-                _Reached(obj, path, self.library)
-                for obj, path in added
-                if id(obj) not in self._reached and not is_immutable(obj)
-            )
-            self._cached.update(id(item.obj) for item in self._search(roots))
+            self._watch_cached(added, self.library)
         return name
+
+    def _watch_cached(self, values: list[Named], group: ShallowCopies) -> None:
+        roots = (
+            _Reached(obj, path, group)
+            for obj, path in values
+            if id(obj) not in self._reached and not is_immutable(obj)
+        )
+        self._cached.update(id(item.obj) for item in self._search(roots))
 
     def holders(self, obj: PyObject) -> set[int]:
         """Return the `id`s of the watched objects that refer to an object."""

@@ -124,12 +124,15 @@ class VersionedCopies(ShallowCopies):
         """The first distinct versions."""
         self._untested: deque[Version] = deque(maxlen=_MAX_VERSIONS)
         """The latest versions, until `take_untested` hands them out."""
+        self._before_imports: tuple[int, int] | None = None
+        """The numbers of containers and of probes before the current run's first import, if any."""
 
     def accept_changes(self) -> Change | None:
         """Make a version of what a run has changed, and return the change if it must be examined.
 
         A change that cannot be undone is returned but not accepted, so `changed` still names it.
         """
+        self._before_imports = None
         self._reset_statistics()
         name = self.changed()
         if not name:
@@ -157,19 +160,42 @@ class VersionedCopies(ShallowCopies):
             changed.add(container)
         added: list[tuple[PyObject, str]] = []
         for index in sorted(changed):
-            live, copy = self._live[index], self._copies[index]
-            _, name, is_namespace = self._sources[index]
-            self._originals.setdefault(index, copy)
-            self._copies[index] = live.copy()
-            self._probe_order(index)
-            known = {*map(id, items_of(copy))}
-            if is_namespace:
-                named = [(live[key], name + key) for key in live if not is_special(key)]
-            else:
-                named = [(item, f"{name}[...]") for item in items_of(live)]
-            added += [(item, path) for item, path in named if id(item) not in known]
+            self._originals.setdefault(index, self._copies[index])
+            added += self._copy_again(index)
         self._refresh_probes()
         return added
+
+    def _copy_again(self, index: int) -> list[tuple[PyObject, str]]:
+        """Replace the copy of a container, and return the items that it has gained."""
+        live, (_, name, is_namespace) = self._live[index], self._sources[index]
+        known = {*map(id, items_of(self._copies[index]))}
+        self._copies[index] = live.copy()
+        self._probe_order(index)
+        if is_namespace:
+            named = [(live[key], name + key) for key in live if not is_special(key)]
+        else:
+            named = [(item, f"{name}[...]") for item in items_of(live)]
+        return [(item, path) for item, path in named if id(item) not in known]
+
+    @contextmanager
+    def initialising(self, on_new_item: Callable[[PyObject, str], None]) -> Generator[None]:
+        """Let the block, an import, complete the originals of what the same run has imported.
+
+        In `import a.b`, the package `a` is copied before `b` registers itself there.  That is no
+        change, unless an earlier run has seen `a`, or this run has already changed it.
+        """
+        self._before_imports = self._before_imports or (len(self._live), len(self._probes))
+        first, first_probe = self._before_imports
+        is_unchanged = are_equal(
+            (self._live[first:], self._current_probes(first_probe)),
+            (self._copies[first:], self._probes[first_probe:]),
+        )
+        yield
+        if is_unchanged:
+            self._probes[first_probe:] = self._current_probes(first_probe)
+            for index in range(first, len(self._live)):
+                for item, name in self._copy_again(index):
+                    on_new_item(item, name)
 
     def rebase(self) -> None:
         """Take the present contents for the current version, since no run has made the changes.

@@ -48,6 +48,7 @@ from modelcheck.engines.python.tier.shallow_copies import (
     is_special,
 )
 from modelcheck.lang import Map
+from modelcheck.lang.defaults import code_words
 from modelcheck.lang.lazy_annotations import is_annotate_function
 from modelcheck.lang.order import class_of, is_a, is_standard_namespace
 from modelcheck.lang.sorts import Sort
@@ -103,6 +104,10 @@ class ObjectWatcher:
         """The containers, functions and instances that `watch` has been given, by `id`."""
         self._library_caches: dict[PyObject, int] = {}
         """The `functools` caches of installed code, each with its misses when it was last read."""
+        self._past_values: dict[PyObject, dict[int, PyObject]] = {}
+        """For each of those caches, all the values that it is known to have held, by `id`."""
+        self.may_clear_caches = False
+        """Whether any watched code or object refers to a `cache_clear`."""
 
     def is_from_library(self, obj: PyObject) -> bool:
         """Return whether an object is to be watched only if some code may name it.
@@ -129,15 +134,28 @@ class ObjectWatcher:
         """Return what the watched caches of installed code have gained since the last call.
 
         Such a cache may fill, but its values must then be watched, which the caller does after a
-        run.  New values are found by the count of misses, so those of a cache that one run clears
-        and refills may be missed.
+        run.  New values are found by the count of misses, which `cache_clear` resets; for that case
+        there is `take_refilled_values`.
         """
         added: list[Named] = []
         for function, misses in self._library_caches.items():
             if (now := function.cache_info().misses) != misses:
                 self._library_caches[function] = now
-                added += _cached_values(function, misses)
+                added += _named_results(function, _cached_values(function, misses))
         return added
+
+    def take_refilled_values(self) -> list[Named]:
+        """Return the values of each installed cache that has ever dropped one.
+
+        It reads every cache in full, so call it only if `may_clear_caches`.
+        """
+        refilled: list[Named] = []
+        for function, past in self._past_values.items():
+            present = _cached_values(function)
+            past.update(present)
+            if len(past) > len(present):
+                refilled += _named_results(function, present)
+        return refilled
 
     def watch(self, obj: PyObject, name: str, copies: ShallowCopies) -> list[Named]:
         """Add an object to `copies`, and return those that it refers to.  Raises: `Unfreezable`.
@@ -212,6 +230,7 @@ class ObjectWatcher:
             copies.watch(function, f"{name}.", vars(function))
             yield from ((overload, name) for overload in getattr(function, "registry", {}).values())
             return
+        self.may_clear_caches |= "cache_clear" in dict(code_words(function.__code__))
         # A package has thousands of functions, so skip those that are unlikely to gain attributes.
         code = function.__code__
         names_itself = code.co_name in (*code.co_names, *code.co_freevars)
@@ -249,6 +268,7 @@ class ObjectWatcher:
     def _visit_opaque(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterable[Named]:
         """Watch an object that cannot be decomposed.  Raises: `Unfreezable` if there is no way."""
         if is_a(obj, (types.BuiltinMethodType, types.MethodWrapperType)):
+            self.may_clear_caches |= obj.__name__ == "cache_clear"
             return [(obj.__self__, name)]
         # This is a cache that `runtime/caches.py` has not replaced.  If it is the user's, any call
         # counts as a change.  If it is installed code's, only the values in it are watched.
@@ -257,7 +277,8 @@ class ObjectWatcher:
                 copies.probe(name, obj.cache_info)
             elif self.is_watched(obj.__module__) and class_of(obj).__module__ == "functools":
                 self._library_caches[obj] = obj.cache_info().misses
-                return [(getattr(obj, "__wrapped__", None), name), *_cached_values(obj)]
+                values = self._past_values[obj] = _cached_values(obj)
+                return [(getattr(obj, "__wrapped__", None), name), *_named_results(obj, values)]
         elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
             return [(obj.mapping, name)]
         elif class_of(obj) is Context and not self._observations.reads_decimal_flags:
@@ -280,15 +301,15 @@ def _is_trusted(module: object) -> bool:
     return is_standard_namespace(namespace)
 
 
-def _cached_values(function: PyObject, known: int = 0) -> list[Named]:
-    """Return the values in a `functools` cache, at least those after the first `known` misses.
+def _cached_values(function: PyObject, known: int = 0) -> dict[int, PyObject]:
+    """Return a `functools` cache's values by `id`, at least those after the first `known` misses.
 
     Only the garbage collector can list them: an unbounded cache has them in a dict, and any other
     refers to them itself, beside a dict of its links.
     """
     info = function.cache_info()
     if not info.currsize:
-        return []
+        return {}
     parts: list[PyObject] = [
         part for part in gc.get_referents(function) if part is not vars(function)
     ]
@@ -297,7 +318,13 @@ def _cached_values(function: PyObject, known: int = 0) -> list[Named]:
         # Each miss appends a value.  If the count has not grown, the cache was cleared: take all.
         count = info.misses - known if info.misses > known else None
         parts = [*islice(reversed(table.values()), count)]
-    return [(part, f"{function.__name__}(...)") for part in parts if part is not table]
+    values = dict(zip(map(id, parts), parts, strict=True))
+    values.pop(id(table), None)
+    return values
+
+
+def _named_results(function: PyObject, values: Mapping[int, PyObject]) -> list[Named]:
+    return [(value, f"{function.__name__}(...)") for value in values.values()]
 
 
 def _settings(context: Context) -> str:

@@ -213,7 +213,11 @@ class ShallowCopies:
 
     def _refresh_probes(self) -> None:
         """Take the present result of each probe as its reference, since not all can be undone."""
-        self._probes = [(name, observe, _result(observe)) for name, observe, _ in self._probes]
+        self._probes = self._current_probes(0)
+
+    def _current_probes(self, first: int) -> list[tuple[str, Callable[[], object], object]]:
+        """Return the probes from a position onwards, each with the result that it gives now."""
+        return [(name, observe, _result(observe)) for name, observe, _ in self._probes[first:]]
 
 
 def _harmful_change(source: _Source, live: PyObject, copy: PyObject) -> str | None:
