@@ -9,6 +9,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     system                      the `TransitionSystem` that the searches use
     steps, claims               run actions and claims, with the checks
     step_cache, runs            expand a state from memoised runs; by running the actions
+    rejections                  find the line to blame for a run that misbehaves
     comparison                  compare two expansions; mirrors
     bindings, choices           enumerate arguments and the results of `oneof`; the cache of runs
     views, entries              refine that cache from whole fields to their entries
@@ -17,9 +18,14 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     graph/                      the same for a state that is an object graph, and not trees
     layouts                     the position of each field within a state
     aliasing, frames            objects that two places share; the saved locals of processes
-    bounds, globals_snapshot    detect a value out of bounds; a change outside the state
-    object_watcher              how to detect such a change in each kind of object
-    shallow_copies, cache_audit undo such a change; test that a library's is only a cache
+    suffixes                    that sharing as one more integer of a state
+    bounds, globals_monitor     detect a value out of bounds; a change outside the state
+    globals_snapshot            find the objects to watch for such a change
+    late_imports                report a module that a run imports, before the run uses it
+    object_watcher              how to watch each kind of object
+    shallow_copies              compare objects with their copies, and undo a change
+    library_versions            accept a change in a library, and undo it later
+    cache_audit                 test that such a change only fills a cache
     addresses, address_audit    find a stored `id`, and sets that are ordered by address
     set_layouts                 give sets another order, for code that is not instrumented
     branches, errors            branch coverage; the diagnostics
