@@ -405,3 +405,16 @@ def test_a_base_from_a_module_with_a_standard_name_may_be_a_spec(tmp_path: Path)
     source = read_source(path, str(path))
     assert "N" in find_parameters(parse(source), source).class_constants
     assert reads_user_modules(source)
+
+
+@pytest.mark.parametrize("load", ["specs"], indirect=True)
+@pytest.mark.parametrize("seeding", ["random.Random(0).seed(1)", "SEED = None; random.seed(SEED)"])
+def test_a_random_default_needs_a_seed_of_the_shared_generator(load: Load, seeding: str) -> None:
+    with pytest.raises(SpecError, match="is random"):
+        load(f"import random; {seeding}", init=lose("random.random()"))
+
+
+@pytest.mark.parametrize("load", ["specs", "site-packages"], indirect=True)
+def test_a_random_default_with_a_seed_is_accepted(load: Load) -> None:
+    top = "import random; SEED = 0; random.seed(SEED)"
+    assert violations(load(top, init=lose("random.random()"))) == {}

@@ -156,8 +156,7 @@ class InputGuard:
         """Whether the current call has seeded the shared generator, which makes it repeatable."""
         self._returned_none: dict[int, bool] = {}
         """Whether each function last returned `None` in this call, by the `id` of its code."""
-        statements = (statement for module in modules for statement in module.tree.body)
-        self._is_seeded_on_import = any(map(_sets_seed, statements))
+        self._is_seeded_on_import = any(map(_sets_seed, modules))
         # The profile function runs at every call and return, so use the cheaper one if it suffices.
         self._profile = self._on_any_event if deferred or self._indirect else self._on_event
 
@@ -319,13 +318,17 @@ def _cause(function: PyObject) -> str | None:
     return None if is_wall_clock and hatch and hatch.is_travelling() else IS_CLOCK
 
 
-def _sets_seed(statement: ast.stmt) -> bool:
-    """Return whether a statement looks like `random.seed(1)` or `random.seed(SEED)`."""
-    match statement:
-        case ast.Expr(ast.Call(function, [ast.Constant(int()) | ast.Name()])):
-            return last_name(function) == "seed"
-        case _:
-            return False
+def _sets_seed(module: UserModule) -> bool:
+    """Return whether the top level of a module has `random.seed(1)` or `random.seed(SEED)`."""
+    for statement in module.tree.body:
+        match statement:
+            case ast.Expr(ast.Call(function, [ast.Constant() | ast.Name() as seed])) if (
+                value_of(function, module.namespace) is random.seed
+            ):
+                return not may_be_none(seed, dict(module.namespace), {})
+            case _:
+                pass
+    return False
 
 
 def _wrapped(holder: PyObject) -> PyObject:
