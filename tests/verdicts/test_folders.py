@@ -418,3 +418,9 @@ def test_a_random_default_needs_a_seed_of_the_shared_generator(load: Load, seedi
 def test_a_random_default_with_a_seed_is_accepted(load: Load) -> None:
     top = "import random; SEED = 0; random.seed(SEED)"
     assert violations(load(top, init=lose("random.random()"))) == {}
+
+
+@pytest.mark.parametrize("load", ["site-packages"], indirect=True)
+def test_a_clock_that_configures_a_logger_is_refused(load: Load) -> None:
+    with pytest.raises(SpecError, match="real time"):
+        violations(load(LOGGER, "log.setLevel(int(time.time() < 0))\n" + lose("log.level")))

@@ -17,9 +17,10 @@ Invariant: only uses that are known to be harmless are listed.  Any other, such 
 attribute, is `Flow.USED`.  A missing case refuses a valid spec; a wrong one lets a clock into the
 state, and can give a false `holds`.
 
-It assumes three things that it does not check:
+It assumes four things that it does not check:
 
 - Between the call and the use, no other function and no store through an alias replaces a logger.
+- Code does not read back what it gives to a logging package, except through `_LOG_SETTINGS`.
 - Implicit calls, as of operators, properties and `__str__`, have no effect.
 - Whether an operator or a conversion raises does not depend on the value.
 
@@ -54,6 +55,11 @@ _FORMATTERS: Final = frozenset(
     | {"replace", "split", "strip", "upper", "lower", "encode", "decode"}
 )
 """The methods of times, strings and bytes that logging commonly applies."""
+_LOG_SETTINGS: Final = frozenset(
+    {"setLevel", "disable", "addLevelName"}
+    | {"addFilter", "removeFilter", "addHandler", "removeHandler"}
+)
+"""The functions of `logging` whose effect code can read back, as in `log.level`."""
 _OPERATORS: Final = (
     *(ast.BinOp, ast.UnaryOp, ast.Compare, ast.Attribute, ast.Subscript, ast.keyword),
     *(ast.JoinedStr, ast.FormattedValue, ast.Tuple, ast.List, ast.Dict),
@@ -346,6 +352,8 @@ def _is_pure_or_output(call: ast.Call, scope: _Scope) -> bool:
     match call.func:
         case ast.Attribute(ast.Constant(str())):  # such as `"{}".format`
             return True
+        case ast.Attribute(attr=name) | ast.Name(name) if name in _LOG_SETTINGS:
+            return False
         case ast.Attribute(ast.Call() as inner):  # such as `logging.getLogger().info`
             return _is_from(OUTPUT_PACKAGES, scope.resolve(inner.func))
         case _:
