@@ -424,3 +424,10 @@ def test_a_random_default_with_a_seed_is_accepted(load: Load) -> None:
 def test_a_clock_that_configures_a_logger_is_refused(load: Load) -> None:
     with pytest.raises(SpecError, match="real time"):
         violations(load(LOGGER, "log.setLevel(int(time.time() < 0))\n" + lose("log.level")))
+
+
+@pytest.mark.parametrize("load", ["site-packages"], indirect=True)
+def test_a_timestamp_from_a_function_that_replaces_itself_is_refused(load: Load) -> None:
+    send = "def stamp():\n nonlocal stamp\n stamp = lambda: 1\n" + lose("time.gmtime(stamp())")
+    with pytest.raises(SpecError, match="gmtime"):
+        violations(load(STAMPS, send))

@@ -10,7 +10,8 @@ works from the argument's source:
     stamps.pop()            is unknown
 
 Invariant: what is unknown may be `None`.  As in `logging_flow.py`, operators and properties are
-assumed to have no effect.  Arithmetic is assumed not to give `None`.
+assumed to have no effect.  Arithmetic is assumed not to give `None`.  A call that rebinds its own
+callee is noticed only if it is the whole argument, and the new callee has not run in this step.
 
 Tests: `tests/verdicts/test_folders.py`.
 """
@@ -34,11 +35,16 @@ _DICT_READERS: Final = frozenset({"get", "keys", "values", "items"})
 
 
 def may_be_none(
-    node: ast.expr, scope: dict[str, object], returned_none: Mapping[int, bool]
+    node: ast.expr,
+    scope: dict[str, object],
+    returned_none: Mapping[int, bool],
+    *,
+    has_run: bool = True,
 ) -> bool:
     """Return whether `node`, the last expression that ran in `scope`, may have given `None`.
 
     `returned_none` describes the latest result of each Python function, by the `id` of its code.
+    `has_run` is false within a branch that may not have been taken.
     """
     if _reevaluate(node, scope) is not None:
         return False
@@ -46,13 +52,17 @@ def may_be_none(
         case ast.BinOp() | ast.UnaryOp():
             return False
         case ast.BoolOp(ast.Or(), [*_, last]) | ast.NamedExpr(_, last):
-            return may_be_none(last, scope, returned_none)
+            return may_be_none(last, scope, returned_none, has_run=False)
         case ast.IfExp(_, then, otherwise):
-            return any(may_be_none(branch, scope, returned_none) for branch in (then, otherwise))
+            return any(
+                may_be_none(branch, scope, returned_none, has_run=False)
+                for branch in (then, otherwise)
+            )
         case ast.Call(function):
             callee = _reevaluate(function, scope)
             if code := getattr(callee, "__code__", None):
-                return returned_none.get(id(code), False)  # Absent if its branch was not taken.
+                # If the call has run but this function has not, the call has rebound its callee.
+                return returned_none.get(id(code), has_run)
             return not _returns_number(callee, node)
         case _:
             return True
