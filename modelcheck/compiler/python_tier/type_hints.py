@@ -189,9 +189,26 @@ class HintAnalyser:
         if any(item.has_bounds for item in items) and cls not in self._instantiating:
             bound = dict(zip(type_annotations.type_variables(cls), items, strict=False))
             self._instantiating.add(cls)
-            hint = self._read_class(cls, replace(hint, attributes={}, items={}), bound)
+            empty = replace(hint, attributes={}, items={})
+            hint = self._read_class(cls, empty, self._variables_by_class(cls, bound))
             self._instantiating.remove(cls)
         return replace(hint, arguments=items) if items and hint.keys is None else hint
+
+    def _variables_by_class(self, cls: type, variables: Variables) -> dict[type, Variables]:
+        """Return what the type variables mean in `cls`, where they are given, and in each base.
+
+        With `class Tagged(Box[int], Generic[T])`, the `T` of `Box` is `int` in any `Tagged[...]`.
+        """
+        by_class = dict.fromkeys(cls.__mro__, variables)
+        for subclass in cls.__mro__:
+            namespace = self._namespace_of(subclass.__module__) or {}
+            for alias in vars(subclass).get("__orig_bases__", ()):
+                base: PyObject = get_origin(alias)
+                arguments = get_args(alias)
+                hints = (self.analyse(each, namespace, by_class[subclass]) for each in arguments)
+                own = dict(zip(type_annotations.type_variables(base), hints, strict=False))
+                by_class[base] = {**by_class.get(base, {}), **own}
+        return by_class
 
     def _with_metadata(self, hint: TypeHint, metadata: Iterable[object]) -> TypeHint:
         """Add each limit to the members that it fits, and a warning for each other restriction."""
@@ -248,15 +265,18 @@ class HintAnalyser:
             is_dict = type_annotations.is_typed_dict(cls)
             self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
             if not issubclass(cls, Sort | Enum):
-                self._read_class(cls, self._classes[cls], variables={})
+                self._read_class(cls, self._classes[cls], by_class={})
         return self._classes[cls]
 
-    def _read_class(self, cls: type, hint: TypeHint, variables: Variables) -> TypeHint:
+    def _read_class(
+        self, cls: type, hint: TypeHint, by_class: Mapping[type, Variables]
+    ) -> TypeHint:
         """Fill in the attributes or items of `hint`, and return it."""
         parts = hint.attributes if hint.keys is None else hint.items
         for base in reversed(cls.__mro__):
             if not (namespace := self._namespace_of(base.__module__)):
                 continue
+            variables = by_class.get(base, {})
             body = self._file and find_class_body(base, self._file)
             spans = body.annotation_spans if body else {}
             for name, annotation in raw_annotations(base).items():

@@ -1,0 +1,31 @@
+"""The hint of a generic record gives each attribute the type argument that is meant for it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Generic, Literal, TypeVar
+
+from modelcheck.compiler.python_tier.type_hints import HintAnalyser
+from modelcheck.runtime.description import TypeHint
+
+T = TypeVar("T")
+Bit = Literal[0, 1]
+
+
+@dataclass(frozen=True)
+class Box(Generic[T]):
+    item: T
+
+
+@dataclass(frozen=True)
+class Tagged(Box[Literal[0, 1, 2]], Generic[T]):
+    tag: T
+
+
+def hint_of(annotation: object) -> TypeHint:
+    return HintAnalyser({__name__: globals()}.get).analyse(annotation, globals(), {})
+
+
+def test_a_base_class_has_its_own_type_arguments() -> None:
+    attributes = hint_of(Tagged[Bit]).attributes
+    assert (attributes["item"].literals, attributes["tag"].literals) == ((0, 1, 2), (0, 1))
