@@ -320,10 +320,10 @@ def is_compound(hint: TypeHint) -> bool:
 def is_immutable(hint: TypeHint, enclosing: tuple[type, ...] = ()) -> bool:
     """Return whether a hint admits only scalars, and tuples, frozen sets and records of them."""
     cls, parts = hint.cls, (*hint.options, *hint.arguments, *hint.attributes.values())
-    if issubclass(cls, _SCALARS) or hint.literals is not None or cls in enclosing:
+    if issubclass(cls, _SCALARS) or hint.literals is not None:
         return True
-    if hint.options:
-        return all(is_immutable(option, enclosing) for option in hint.options)
+    if hint.options or cls in enclosing:  # A caller checks the attributes of an enclosing class.
+        return all(is_immutable(part, enclosing) for part in (*hint.options, *hint.arguments))
     options = getattr(cls, "__dataclass_params__", None)
     is_record = options is not None and options.frozen and options.eq
     is_frozen = is_record or (issubclass(cls, (tuple, frozenset)) and bool(parts))

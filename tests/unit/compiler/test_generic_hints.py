@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Generic, Literal, TypeVar
 
-from modelcheck.compiler.python_tier.type_hints import HintAnalyser
+from modelcheck.compiler.python_tier.type_hints import HintAnalyser, is_immutable
 from modelcheck.runtime.description import TypeHint
 
 T = TypeVar("T")
@@ -29,3 +29,8 @@ def hint_of(annotation: object) -> TypeHint:
 def test_a_base_class_has_its_own_type_arguments() -> None:
     attributes = hint_of(Tagged[Bit]).attributes
     assert (attributes["item"].literals, attributes["tag"].literals) == ((0, 1, 2), (0, 1))
+
+
+def test_a_record_within_its_own_class_is_as_mutable_as_its_arguments() -> None:
+    assert is_immutable(hint_of(Box[Box[Bit]]))
+    assert not is_immutable(hint_of(Box[Box[list[Bit]]]))
