@@ -373,3 +373,12 @@ def test_a_log_handler_reaches_the_objects_of_its_own_state(setup: str) -> None:
         "def use(o, n): o.x.handle(RECORD()); return o.n\n"
     )
     assert_agrees_with_cpython(source, actions=1, length=2)
+
+
+def test_copying_a_partial_runs_no_method_of_its_subclass() -> None:
+    source = (
+        "class Call(functools.partial):\n def __setstate__(self, state): pass\n"
+        "def make(): return Call(max, 5)\n"
+        "def use(call, n): return call(n)\n"
+    )
+    assert_agrees_with_cpython(source, actions=1, length=1)

@@ -223,7 +223,7 @@ def _new_partial(cls: PyObject, function: PyObject, keywords: PyObject, *args: o
     # The constructor would copy `keywords`, which may be filled only later.  So start from any
     # callable, and use `__setstate__`, which keeps the dict itself.  Its `None` is for `__dict__`.
     call: PyObject = partial.__new__(cls, id)
-    call.__setstate__((function, args, keywords, None))
+    vars(partial)["__setstate__"](call, (function, args, keywords, None))
     return call
 
 
