@@ -111,19 +111,29 @@ def named_globals(
         yield namespace, names
 
 
-def _has_import(code: CodeType) -> bool:
-    """Return whether some code, or a function or class within it, has an `import` statement."""
-    opcodes = code.co_code[::2]  # Each instruction has one byte of argument.
-    nested = (constant for constant in code.co_consts if isinstance(constant, CodeType))
-    return opmap["IMPORT_NAME"] in opcodes or any(_has_import(inner) for inner in nested)
+def _inner_constants(constant: object) -> Iterable[object]:
+    """Return the constants directly within some code, or within one of its tuples or sets."""
+    if isinstance(constant, CodeType):
+        return constant.co_consts
+    return constant if isinstance(constant, tuple | frozenset) else ()
+
+
+def _has_import(constant: object) -> bool:
+    """Return whether a constant is code with an `import` statement of its own."""
+    opcodes = getattr(constant, "co_code", b"")[::2]  # Each instruction has one byte of argument.
+    return opmap["IMPORT_NAME"] in opcodes
 
 
 def _imported_namespaces(
     function: FunctionType, words: Collection[str]
 ) -> Iterator[Mapping[str, Any]]:
     """Yield the globals of the loaded modules that the body of a function may import."""
-    if not _has_import(function.__code__) and _MODULE_LOOKUPS.isdisjoint(words):
+    constants = _reachable([function.__code__], _inner_constants).values()
+    if not any(map(_has_import, constants)) and _MODULE_LOOKUPS.isdisjoint(words):
         return
+    # `words` lacks the strings in tuples, as in `for name in ("a", "b"): import_module(name)`.
+    strings = {constant for constant in constants if isinstance(constant, str)}
+    words = [*words, *sorted(strings.difference(words))]
     # An import may be relative, so try each word below every enclosing package.
     package = str(function.__globals__.get("__package__")).split(".")
     for length in range(len(package) + 1):
