@@ -29,6 +29,7 @@ from __future__ import annotations
 import ast
 import builtins
 import gc
+import re
 import sys
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
@@ -174,11 +175,12 @@ class LibraryCounters:
         is_analysable = modules <= self._libraries.keys() and self._uses.external <= harmless
         if not is_analysable:
             return True
-        # The source spells the private attribute `_Class__x` as `__x`.
-        unmangled = name[name.find("__") :] if "__" in name else name
+        # The source spells the private attribute `_Class__x` as `__x`.  The name of the class may
+        # have underscores too, so take every suffix that starts with two.
+        unmangled = re.findall(r"(?=(__.+))", name)
         # A subscript of any other container may yield a whole `Counter`, so each read counts.
         revealing = self._uses.inspected if type(value) is Counter else self._uses.read
-        return not revealing.isdisjoint({name, unmangled})
+        return not revealing.isdisjoint({name, *unmangled})
 
     def find(self, roots: Iterable[PyObject]) -> set[int]:
         """Return the `id`s of the libraries' `Counter`s that `roots` reach.

@@ -63,3 +63,11 @@ def test_a_zero_is_kept_for_code_without_source(
     table = type("Table", (), {"__module__": "held"})()
     vars(table)["counts"] = Counter(a=0)
     assert LibraryCounters((), {"held": ast.parse(source)}).find([table])
+
+
+@pytest.mark.parametrize("name", ["Pool", "Pool_", "My__Pool"])
+def test_a_zero_is_kept_in_a_private_attribute(name: str) -> None:
+    source = f"class {name}:\n def size(self): return len(self.__counts)"
+    pool = type(name, (), {"__module__": "held"})()
+    vars(pool)[f"_{name}__counts"] = Counter(a=0)
+    assert LibraryCounters((), {"held": ast.parse(source)}).find([pool])
