@@ -62,9 +62,12 @@ _BLIND: Final = frozenset({
 _FORMATTING: Final = frozenset({"ascii", "format", "logging", "print", "repr", "str", "warnings"})
 """The builtins and modules that are blind, except that they call `__repr__`."""
 _REFLECTIVE_MEMBERS: Final = frozenset(
-    {"*", "asdict", "astuple", "attrgetter", "format_map", "getattr", "vars"}
+    {"*", "asdict", "astuple", "attrgetter", "format_map", "getattr", "replace", "vars"}
 )
-"""The members that count as reflection even if they come from a blind module or type."""
+"""The members that count as reflection even if they come from a blind module or type.
+
+`dataclasses.replace` is one because it passes every field to `__init__`.
+"""
 _BUILTINS: Final = frozenset(filter(str.islower, [*vars(builtins), "__builtins__"]))
 """The builtins other than exceptions and constants."""
 
@@ -86,8 +89,6 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
         # A pattern, or a template such as "{0.users}", may read any attribute.
         case ast.MatchClass() | ast.Attribute(attr="format"):
             return {"getattr"}
-        case ast.alias("replace") | ast.Attribute(ast.Name("dataclasses"), "replace"):
-            return {"getattr"}  # It passes every field to `__init__`.
         case ast.Attribute(attr=name) | ast.alias(name):
             return {name} if name.endswith("__") else {name} & _REFLECTIVE_MEMBERS
         case ast.BinOp(right=ast.Constant()):  # `x % 2` formats no object.
@@ -98,9 +99,12 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
             return set()
 
 
-def _type_nodes(node: ast.AST) -> Iterable[ast.AST]:
-    """Return the nodes that `node` uses only as types, such as `str` in `name: str`."""
+def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
+    """Return the parts of `node` that only look like reflection, such as `str` in `name: str`."""
     match node:
+        # This is a method of a string or a date: `dataclasses.replace` has one positional argument.
+        case ast.Call(ast.Attribute(attr="replace") as method, [] | [_, _, *_]):
+            return [method]
         case (
             ast.AnnAssign(annotation=hint)
             | ast.arg(annotation=hint)
@@ -144,13 +148,13 @@ class LibraryCounters:
     def _uses(self) -> _AttributeUses:
         reads: dict[ast.AST, str] = {}
         counted: set[ast.AST] = set()  # the expressions of which only the counts are used
-        external, packages, types = set[str](), set[str](), set[ast.AST]()
+        external, packages, blind = set[str](), set[str](), set[ast.AST]()
         for module, tree in self._libraries.items():
             package = module.partition(".")[0]
             packages.add(package)
             for node in ast.walk(tree):  # yields a parent before its children
-                types.update(_type_nodes(node))
-                if node not in types:
+                blind.update(_blind_nodes(node))
+                if node not in blind:
                     external |= _external_names(node, package)
                 match node:
                     case ast.Subscript(value):

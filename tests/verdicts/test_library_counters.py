@@ -33,6 +33,7 @@ RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
         (RECORD, "'{}'.format(self)"),
         (RECORD, "self.__repr__()"),
         # These see no zero.
+        (RECORD, "'a'.replace('a', 'b')"),
         (PLAIN, "f'{self}' + '{}'.format(self)"),
         (RECORD, "max(self.counts['a'], 1) % 2, isinstance(self, str)"),
         (f"import math, dataclasses\n{RECORD}", "math.floor(self.counts.total())"),
@@ -55,7 +56,15 @@ def test_a_zero_is_kept_if_it_changes_a_result_in_cpython(
     assert bool(kept) == (table.view() != without_zero)
 
 
-@pytest.mark.parametrize("source", ["from . import speedups", "from dataclasses import replace"])
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from . import speedups",
+        "from dataclasses import replace",
+        "import dataclasses as dc\nclone = dc.replace",
+        "import copy\ndef clone(table): return copy.replace(table)",
+    ],
+)
 def test_a_zero_is_kept_for_code_without_source(
     monkeypatch: pytest.MonkeyPatch, source: str
 ) -> None:
