@@ -21,6 +21,10 @@ attribute that a library uses counts as reflection, unless it is listed as *blin
 attribute of its arguments.  Those that only format a value reveal the attributes of objects with a
 `__repr__`, which may be generated, as that of a dataclass is.
 
+An `__eq__` may be generated too.  Two `Counter`s are equal whatever their zeros, but a `Counter`
+and a plain dict are not.  So it counts if the libraries both compare objects and make plain dicts.
+A dict that the spec itself passes to such a comparison is not noticed.
+
 The tests are `test_library_counters.py` and `test_library_state.py` in `tests/verdicts/`.
 """
 
@@ -68,6 +72,9 @@ _REFLECTIVE_MEMBERS: Final = frozenset(
 
 `dataclasses.replace` is one because it passes every field to `__init__`.
 """
+_COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
+"""The syntax and the methods that call `__eq__`, as `_word` names them."""
+_PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
 _BUILTINS: Final = frozenset(filter(str.islower, [*vars(builtins), "__builtins__"]))
 """The builtins other than exceptions and constants."""
 
@@ -97,6 +104,11 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
             return {"format"}
         case _:
             return set()
+
+
+def _word(node: ast.AST) -> str:
+    """Return the name of a variable or an attribute, and the kind of any other node."""
+    return getattr(node, "id", getattr(node, "attr", type(node).__name__))
 
 
 def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
@@ -131,6 +143,8 @@ class _AttributeUses(NamedTuple):
     """Those that are used other than by a subscript or one of `_COUNT_METHODS`."""
     external: set[str]
     """The names of the code without known source that libraries use, other than `_BLIND`."""
+    compares_dicts: bool
+    """Whether an `__eq__` may compare an attribute with a plain dict."""
 
 
 class LibraryCounters:
@@ -149,6 +163,7 @@ class LibraryCounters:
         reads: dict[ast.AST, str] = {}
         counted: set[ast.AST] = set()  # the expressions of which only the counts are used
         external, packages, blind = set[str](), set[str](), set[ast.AST]()
+        words: set[str] = set()
         for module, tree in self._libraries.items():
             package = module.partition(".")[0]
             packages.add(package)
@@ -156,6 +171,7 @@ class LibraryCounters:
                 blind.update(_blind_nodes(node))
                 if node not in blind:
                     external |= _external_names(node, package)
+                    words.add(_word(node))
                 match node:
                     case ast.Subscript(value):
                         counted.add(value)
@@ -168,7 +184,10 @@ class LibraryCounters:
         # A package may have a part without source, such as a C extension.
         packages -= {name.partition(".")[0] for name in sys.modules.keys() - self._libraries.keys()}
         inspected = {reads[node] for node in reads.keys() - counted}
-        return _AttributeUses({*reads.values()}, inspected, external - packages - _BLIND)
+        compares_dicts = bool(words & _COMPARISONS and words & _PLAIN_DICTS)
+        return _AttributeUses(
+            {*reads.values()}, inspected, external - packages - _BLIND, compares_dicts
+        )
 
     def _may_see_zeros(self, cls: type, modules: set[str], name: str, value: PyObject) -> bool:
         """Return whether a library could see a zero count within `value`.
@@ -177,7 +196,7 @@ class LibraryCounters:
         """
         harmless = _FORMATTING if cls.__repr__ is object.__repr__ else frozenset[str]()
         is_analysable = modules <= self._libraries.keys() and self._uses.external <= harmless
-        if not is_analysable:
+        if not is_analysable or (self._uses.compares_dicts and cls.__eq__ is not object.__eq__):
             return True
         # The source spells the private attribute `_Class__x` as `__x`.  The name of the class may
         # have underscores too, so take every suffix that starts with two.

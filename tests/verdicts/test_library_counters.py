@@ -32,7 +32,11 @@ RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
         (RECORD, "'%s' % self"),
         (RECORD, "'{}'.format(self)"),
         (RECORD, "self.__repr__()"),
+        (RECORD, "self == Table({})"),
+        (RECORD, "[Table(dict())].count(self)"),
         # These see no zero.
+        (RECORD, "self == Table(Counter())"),
+        (PLAIN, "self == {}"),
         (RECORD, "'a'.replace('a', 'b')"),
         (PLAIN, "f'{self}' + '{}'.format(self)"),
         (RECORD, "max(self.counts['a'], 1) % 2, isinstance(self, str)"),
