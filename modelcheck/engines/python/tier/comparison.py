@@ -73,7 +73,11 @@ def differing(
 
 
 def fingerprint(transitions: list[Transition]) -> int:
-    """Return a hash that ignores the order of the transitions, and what `comparable` drops."""
+    """Return a hash that ignores the order of the transitions, and what `comparable` drops.
+
+    The arguments -1 and -2 have one hash.  To confuse them hides no successor, since a target
+    consists of nodes, which are never negative.
+    """
     # This inlines `comparable`, because it may run for every state.  Keep the two alike.
     keys = [
         (action, arguments, () if type(target) is StepError else target)

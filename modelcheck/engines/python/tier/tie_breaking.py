@@ -53,7 +53,8 @@ class ObjectNumbering:
         """Return a sort key: `(0, number)` for a numbered object.
 
         Any other object, such as a tuple `(worker, 1)` that the step has just built, sorts after
-        those, by the keys of its children.
+        those, by the keys of its children.  The recursion ends: a tie is found by comparing
+        contents, which would already have failed on a cycle.
         """
         if id(obj) in self._numbers:
             return 0, self._numbers[id(obj)][0]

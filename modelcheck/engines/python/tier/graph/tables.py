@@ -176,7 +176,8 @@ class GraphBuilder:
 
     Every cycle passes through a mutable object.  So those are allocated first, as empty shells,
     and an immutable object is constructed when a link needs it.  Keys are hashed last, because a
-    `__hash__` may read any attribute.
+    `__hash__` may read any attribute.  A `frozenset` or a `Map` may still hash a key before a deque
+    or a set within that key is filled.  `build` then raises, and the state is refused.
     """
 
     def __init__(self, heap: Heap, table: Table, owners: Sequence[PyObject]) -> None:
