@@ -13,7 +13,7 @@ import pytest
 from support.python_tier import depths
 
 from modelcheck.cli import main
-from modelcheck.compiler.python_tier.input_guard import may_reach_source
+from modelcheck.compiler.python_tier.input_sources import may_reach_source
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.loaded_spec import Program

@@ -22,7 +22,8 @@ from modelcheck.compiler.lowering.resolution import constants
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.compiler.lowering.statement_visitor import lower_block
 from modelcheck.compiler.python_tier.finite_values import finite_values
-from modelcheck.compiler.python_tier.input_guard import InputGuard, may_reach_source
+from modelcheck.compiler.python_tier.input_guard import InputGuard
+from modelcheck.compiler.python_tier.input_sources import may_reach_source
 from modelcheck.compiler.python_tier.installed_sources import installed_modules
 from modelcheck.compiler.python_tier.instrumentation import instrument, instrumentation
 from modelcheck.compiler.python_tier.members import MemberCollector

@@ -167,7 +167,7 @@ class HintAnalyser:
     def _union_hint(self, options: tuple[TypeHint, ...]) -> TypeHint:
         """Return the hint of a union, and record in each `TypedDict` the keys of the others.
 
-        A dict has no class at run time, so only its keys tell the members apart.  This changes the
+        A dict has no class at run time, so only its keys distinguish the members.  This changes the
         shared hint of the `TypedDict`, and so applies to all its uses.
         """
         for option, other in permutations(options, 2):
