@@ -115,7 +115,7 @@ def _inner_constants(constant: object) -> Iterable[object]:
     """Return the constants directly within some code, or within one of its tuples or sets."""
     if isinstance(constant, CodeType):
         return constant.co_consts
-    return constant if isinstance(constant, tuple | frozenset) else ()
+    return constant if isinstance(constant, (tuple, frozenset)) else ()
 
 
 def _has_import(constant: object) -> bool:

@@ -16,7 +16,7 @@ find another order loses a test, but changes no state.
 Only a `set` is arranged: a `frozenset` cannot be refilled, and states share it by identity.  See
 "Sets on the Python tier" in `docs/explanation/soundness.md` for the orders that are not varied.
 
-The heap and `graph/instances.py` call `arrange`.  The tests are in
+The heap and `graph/copier.py` call `arrange`.  The tests are in
 `tests/verdicts/test_library_state.py`.
 """
 

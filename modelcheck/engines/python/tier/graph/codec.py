@@ -5,8 +5,16 @@ all states can share gets a *node* of the heap (`heap.py`): a leaf such as a num
 a module holds, or a deeply immutable value.  Any other needs a *row* (`tables.py`), and is copied
 for each run.
 
-For example, `node(frozenset({1}))` interns the set and returns its node.  `node([1])` is `None`,
-and `decompose([1])` then gives the shape of a list and the child 1.
+The first of these kinds that fits decides:
+
+    kind        examples                            its node stands for
+    opaque      a logger, `sys.stdout`              the first object with its `constant_key`
+    leaf        1, "a", a class, a global function  any equal object
+    constant    `NOBODY`, which a module holds      that very object
+    value       `frozenset({1})`, `(1, NOBODY)`     any object with the same class and children
+    other       `[1]`, `(1, [])`, a closure         (it has none)
+
+So `node([1])` is `None`, and `decompose([1])` then gives the shape of a list and the child 1.
 
 A *shape* (`runtime/structure.py`) is an object's class and the names of its attributes.  To
 *intern* a value is to keep one object for all that are equal to it.  To *pin* an object is to give
@@ -23,22 +31,21 @@ To support a class that is written in C, extend `natives.py`.  The tests are in
 from __future__ import annotations
 
 import weakref
-from collections import Counter
-from collections.abc import Callable
 from functools import partial
+from itertools import chain
 from logging import StreamHandler
+from operator import attrgetter
 from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Final
 
 from modelcheck.engines.python.tier.frames import CapturedLocal
+from modelcheck.engines.python.tier.graph.constants import Constants
 from modelcheck.engines.python.tier.graph.natives import (
     WEAK_REFERENCES,
     constant_key,
     decompose_native,
 )
-from modelcheck.engines.python.tier.graph.tables import (
-    Row,
-)
+from modelcheck.engines.python.tier.graph.tables import Row, Table
 from modelcheck.engines.python.tier.heap import EVERY_ORDER, NO_ORDER, Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import Place
@@ -51,6 +58,8 @@ _SOMETIMES_CONSTANT: Final = (FunctionType, BuiltinMethodType, StreamHandler)
 """The mutable classes of which only some instances need a row."""
 _MAX_VALUE_DEPTH: Final = 32
 """A value that is nested more deeply gets rows.  It may be a frozen record that holds itself."""
+_MAX_POSITIONS: Final = 4096
+"""The number of remembered members of sets at which those of earlier copies are forgotten."""
 
 
 class ShortCuts:
@@ -71,35 +80,19 @@ class ShortCuts:
 
 
 class GraphCodec:
-    """What all graphs of a spec share: the interned rows, and what is known about classes.
+    """What all graphs of a spec share: the interned rows, and what is known about classes."""
 
-    `constant_node` gives the node of an object that a module holds.  `on_class` is told each class
-    before its first instance is examined.
-    """
-
-    def __init__(
-        self,
-        heap: Heap,
-        constant_node: Callable[[PyObject], Node | None],
-        on_class: Callable[[PyObject], None],
-    ) -> None:
-        self._heap, self._constant_node, self._on_class = heap, constant_node, on_class
+    def __init__(self, heap: Heap, constants: Constants) -> None:
+        self._heap, self._constants = heap, constants
         self.rows: dict[tuple[PyObject, ...], Row] = {}
         """The one `Row` for each `(shape, *references)`, so that rows compare by identity."""
         self.known_node = heap.by_id.get
         """Returns the node of an interned or pinned object, given its `id`, and else `None`."""
         self.short_cuts = ShortCuts()
-        self._constants: dict[object, Node] = {}
+        self._opaque_nodes: dict[object, Node] = {}
         """The node for each result of `constant_key`."""
-
-        # `decompose` records these two findings, which saves a second walk of each graph.
         self.has_weak_references = False
-        """Whether any graph so far has had one.  Until then, callers need not look for them."""
-        self.with_zeros: set[int] = set()
-        """The `id`s of the `Counter`s that have had a zero count.
-
-        `GraphInstances._table_of` clears it before it flattens a state, and reads it afterwards.
-        """
+        """Whether `decompose` has ever met one.  Until then, callers need not look for them."""
 
     def add_row(self, key: tuple[PyObject, ...]) -> Row:
         """Create the row for a `(shape, *references)` that `rows` lacks."""
@@ -110,11 +103,23 @@ class GraphCodec:
         """Return the sort key of a node in the canonical order."""
         return self._heap.rank(node)
 
-    def earlier_number(self, member: PyObject) -> int:
-        """Return the number of a set's member in the table that it was built from; -1 if new.
+    def remember_members(self, table: Table, objects: list[PyObject]) -> None:
+        """Record the row number of each member of a set among the `objects` built from a table.
 
-        `GraphInstances._build` records these numbers, and `Numbering.rank` breaks ties by them.
+        Members with equal contents are sorted by it, so that they keep their order in each copy.
         """
+        positions = self._heap.control.positions
+        if len(positions) > _MAX_POSITIONS:
+            positions.clear()
+        # An entry holds its object, so that the `id` is not reused, unless a weak reference or a
+        # `__del__` would notice.
+        observes_deaths = self.has_weak_references | self._heap.has_finalisers
+        for number in chain.from_iterable(map(attrgetter("members"), table)):
+            member = objects[number]
+            positions[id(member)] = number, None if observes_deaths else member
+
+    def earlier_number(self, member: PyObject) -> int:
+        """Return the number that `remember_members` has recorded; -1 for a new object."""
         number, _ = self._heap.control.positions.get(id(member), (-1, None))
         return number
 
@@ -128,30 +133,29 @@ class GraphCodec:
 
     def new_node(self, obj: PyObject, depth: int = 0) -> Node | None:
         """Like `node`, for an object that `known_node` does not know."""
-        heap, cls = self._heap, type(obj)
+        cls = type(obj)
+        # These three cases are short cuts, and agree with `_classify`.
         if cls in (str, int):
-            return heap.freeze(obj, NO_ORDER)
+            return self._heap.freeze(obj, NO_ORDER)
         if cls in self.short_cuts.mutable_classes:
-            return self._constant_node(obj)
+            return self._constants.node(obj)
         if cls in self.short_cuts.tuple_shapes and tuple.__len__(obj):  # `()` is always a value.
-            return self._constant_node(obj)
+            return self._constants.node(obj)
+        return self._classify(obj, depth)
 
-        # This must precede the tests for constants, since it discovers those that the class holds.
-        self._on_class(cls)
+    def _classify(self, obj: PyObject, depth: int) -> Node | None:
+        """Try the kinds in the order of the module's table.  No node is 0."""
+        self._constants.discover(type(obj))
         if key := constant_key(obj):
-            if key not in self._constants:
+            if key not in self._opaque_nodes:
                 text, _ = key
-                self._constants[key] = heap.pin(obj, text)
-            return self._constants[key]
-        # The qualified name of a closure or a lambda contains `<`.  `leaf_key` tests the function's
-        # name, which `wraps` may have replaced, so test that of its code.
-        is_closure = cls is FunctionType and "<" in obj.__code__.co_qualname
-        if not is_closure and structure.leaf_key(obj) is not None:
-            return heap.freeze(obj, NO_ORDER)
-        if (pinned := self.known_node(id(obj))) is not None:  # `on_class` may have just pinned it.
-            return pinned
-        constant = self._constant_node(obj)
-        return self._value_node(obj, depth) if constant is None else constant
+                self._opaque_nodes[key] = self._heap.pin(obj, text)
+            return self._opaque_nodes[key]
+        if _is_leaf(obj):
+            return self._heap.freeze(obj, NO_ORDER)  # It holds no dict whose order could matter.
+        # `discover` may have just pinned the object, if its own class holds it.
+        constant = self.known_node(id(obj)) or self._constants.node(obj)
+        return constant or self._value_node(obj, depth)
 
     def _value_node(self, obj: PyObject, depth: int) -> Node | None:
         """Intern an object if it and all within it are immutable."""
@@ -160,6 +164,7 @@ class GraphCodec:
             shape, children = self.decompose(obj)
         except UnsupportedObject:
             return None
+        # A frozen object, such as a tuple, is no value if the spec may tell it from a copy by `is`.
         is_value = self._heap.is_value(shape, children)
         self._add_short_cuts(shape, is_value=is_value)
         if depth == _MAX_VALUE_DEPTH or not is_value:
@@ -170,7 +175,7 @@ class GraphCodec:
             if node is None:
                 return None
             nodes.append(node)
-        return self._heap.intern(shape, nodes, EVERY_ORDER)
+        return self._heap.intern(shape, nodes, EVERY_ORDER)  # Graphs keep the order of all dicts.
 
     def _add_short_cuts(self, shape: Shape, *, is_value: bool) -> None:
         """Record the class of a shape, if `_value_node` would refuse all its instances."""
@@ -182,7 +187,7 @@ class GraphCodec:
     def decompose(self, obj: PyObject) -> tuple[Shape, list[PyObject]]:
         """Return the shape and the children of an object.  Raises: `UnsupportedObject`.
 
-        It updates `has_weak_references`, `with_zeros` and the heap's `has_finalisers`.
+        It may set `has_weak_references` and the heap's `has_finalisers`, which are never cleared.
         """
         cls = type(obj)
         if shape := self.short_cuts.tuple_shapes.get(cls):
@@ -195,18 +200,27 @@ class GraphCodec:
             raise UnsupportedObject(obj)
         shape, children = self._heap.decompose(obj)
         self._heap.has_finalisers |= shape.has_finaliser
-        if shape.base is Counter and 0 in dict.values(obj):
-            self.with_zeros.add(id(obj))
         if issubclass(cls, (Spec, Component)):
             # This is called only for its check: it refuses a spec or a component that is held as
             # data but has actions or claims, which would be ignored.
             self._heap.owner_node(obj)
         elif cls is FunctionType:
+            # Each step of a process has new cells for its locals, so a stored closure over one
+            # would miss later assignments.
             if obj.__code__ in self._heap.frames.capturing_code:
                 raise CapturedLocal(obj)
+            # The `detail` of a function's shape identifies its code.
             shape = exact_shape(cls, shape.names + _FUNCTION_ATTRIBUTES, shape.detail)
             children += map(partial(getattr, obj), _FUNCTION_ATTRIBUTES)
         elif structure.has_only_dict(cls) and not shape.is_frozen:
             self.short_cuts.plain_classes.add(cls)
             return exact_shape(cls, (*obj.__dict__,), None), [*obj.__dict__.values()]
         return shape, children
+
+
+def _is_leaf(obj: PyObject) -> bool:
+    """Return whether an object has no parts that a state has to store."""
+    # The qualified name of a closure or a lambda contains `<`.  `leaf_key` tests the function's
+    # name, which `wraps` may have replaced, so test that of its code.
+    is_closure = type(obj) is FunctionType and "<" in obj.__code__.co_qualname
+    return not is_closure and structure.leaf_key(obj) is not None

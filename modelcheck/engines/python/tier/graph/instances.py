@@ -5,8 +5,12 @@ lock or the mutation of a shared object, `runner/spec_loading.py` starts again w
 fields then form one graph, with its sharing and the order of its dicts.  Each run gets a new copy
 of the whole graph, and none is memoised.
 
-Each distinct table (`tables.py`, which also defines *owner* and *root*) has a number.  Every
-position of a state holds that number, so code that indexes a state by field needs no special case.
+`GraphCopier` flattens the fields into a *table*: a hashable tuple with one row for each mutable
+object.  It also builds new objects from a table.  For both it needs the *owners*, which are the
+spec's instance and its components: fields may refer to them, but they are not copied.
+
+This class gives each distinct table a number.  Every position of a state holds that number, so code
+that indexes a state by field needs no special case.
 
 For example, `self.a = self.b = []` in `@init` gives table 1, and so the state `(1, 1)`.  For the
 step `self.a.append(0)`, `reset` builds one list and assigns it to both fields.  Afterwards
@@ -16,9 +20,8 @@ step `self.a.append(0)`, `reset` builds one list and assigns it to both fields. 
 `option_nodes`, take the owners and the fields from it.  Thawing and freezing set it.  A caller that
 returns to an earlier instance must set it back, as `MethodRunner.run_isolated` does.
 
-The invariant is that a step behaves on a copy as it would on the original objects.  So what modules
-and classes hold is referred to and never copied, and a state that a copy would falsify is refused
-with `Unfreezable`.  The tests are in `tests/verdicts/test_object_graphs.py`.
+The invariant is that equal states have graphs that no step can distinguish.  The tests are in
+`tests/verdicts/test_object_graphs.py`.
 """
 
 from __future__ import annotations
@@ -28,54 +31,45 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import MISSING
 from functools import lru_cache, partial
-from itertools import chain
 from operator import attrgetter
-from typing import Final, NoReturn
+from typing import Final
 
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier import errors
-from modelcheck.engines.python.tier.addresses import refuse_stored_address
 from modelcheck.engines.python.tier.graph import queries
-from modelcheck.engines.python.tier.graph.codec import GraphCodec
-from modelcheck.engines.python.tier.graph.natives import LOCKS
-from modelcheck.engines.python.tier.graph.numbering import Numbering, SharedNamespace
-from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Places, Table
-from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER, Node
+from modelcheck.engines.python.tier.graph.copier import GraphCopier
+from modelcheck.engines.python.tier.graph.labels import OptionLabels
+from modelcheck.engines.python.tier.graph.numbering import Numbering
+from modelcheck.engines.python.tier.graph.tables import Places, Table
+from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, zero_keys
 from modelcheck.ir.values import Value
-from modelcheck.lang import Component, Spec
-from modelcheck.lang.defaults import unique_members
-from modelcheck.lang.order import Place, class_of, is_a
+from modelcheck.lang.order import Place, class_of
 from modelcheck.runtime import structure
 from modelcheck.runtime.description import MethodDescription, SpecDescription
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of
+from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import Diagnostic, SpecError
-
-MAX_OBJECTS: Final = 100_000
-"""The most objects in one state.  Each run copies them all."""
-MAX_DEPTH: Final = 100
-"""The longest that the shortest path to an object may be.  Reports recurse along it."""
 
 _KEY_DEPTH: Final = 4
 """How many levels of an object its sort key looks at."""
 _TRUNCATED_KEY: Final = (9, "")
 """The sort key of all that lies deeper.  It has the form of the heap's keys for references."""
-_MAX_POSITIONS: Final = 4096
-"""The size at which `StepControl.positions` is cleared of the members of earlier copies."""
 _CACHED_VALUES: Final = 256
 """For how many tables the values for traces are kept."""
 _UNSET: Final = object()
-"""The root for a hidden attribute that is not set."""
-_REPLAY_INPUTS: Final = "keep the object's inputs in a field, and build it from them in each step"
+"""Stands in a table for an attribute that is not a declared field, and is not set."""
 
 
 class GraphInstances(PythonTierInstances):
     """Overrides how the base class stores fields.  Every instance has all its fields at once.
 
-    The base class still provides the positions of the fields (`_root`, `_layouts`, `_slots` and
-    `_bounded`; see `layouts.py`), the `heap` for values, and the snapshot of the `globals`.  The
-    public methods and `_by_place` are overrides.
+    The public methods and `_by_place` are overrides.  The base class provides:
+
+        _layouts, _root     the attributes of each owner, and those of the spec itself
+        _slots, _bounded    the positions of a state, and those whose fields declare bounds
+        processes           the positions that hold the saved locals of processes
+        heap                an integer *node* for each value that all states share; `pin` adds one
+        globals             the objects that modules and classes hold
     """
 
     is_graph = True
@@ -83,24 +77,14 @@ class GraphInstances(PythonTierInstances):
     def __init__(self, description: SpecDescription) -> None:
         super().__init__(description)
         self._description, self._is_eager = description, True
-        self._codec = GraphCodec(self.heap, self._constant_node, self.globals.watch_class)
+        self._copier = GraphCopier(
+            self.heap, self.globals, self._layouts, self._slots, self.processes
+        )
+        self._codec = self._copier.codec
+        self._labels = OptionLabels(self.heap, self._copier)
         self._tables: list[Table] = [()]  # No table has the number `ABSENT`.
         self._numbers: dict[Table, int] = {}
         """The inverse of `_tables`."""
-        self._constant_nodes: dict[int, Node] = {}
-        """The nodes of the constants that `==` compares by value, by `id`."""
-        self._option_nodes: dict[object, Node] = {}
-        """The labels that `option_nodes` has made, so that equal options get the same one."""
-        self._copied_members: set[int] | None = None
-        """`None`, except while `copy_default` runs and fewer objects count as constants.
-
-        It then has the `id`s of the default's members that are copied despite their identity.
-        """
-        self._paths = [layout.description.path for layout in self._layouts]
-        self._owner_count = len(self._paths)
-        """This is also the number of the row that lists the fields."""
-        self._owner_names = [f"self.{path}".rstrip(".") for path in self._paths]
-        self._field_names = [f"self.{slot.name}" for slot in self._slots]
         self._values = lru_cache(_CACHED_VALUES)(self._field_values)
         # The base class walks and validates the fields, and would freeze each.  Have it put each
         # in a tuple instead, which `_slot_objects` unpacks: they must be flattened together.
@@ -116,79 +100,18 @@ class GraphInstances(PythonTierInstances):
         if isinstance(cause := description.graph_cause, errors.SharedMutation):
             self._warn(errors.SharedObject(cause.first, cause.second, span=cause.span))
 
-    # Constants and defaults
+    # Defaults
 
     def pin_default_callables(self) -> None:
         """Pin none: a closure is copied along with the default that it refers to."""
-
-    def _constant_node(self, obj: PyObject) -> Node | None:
-        """Return the node of an object that a module or a class holds, which is never copied.
-
-        Return `None` for any other object.  `_constant_ids`, from the base class, has all that the
-        snapshot watches, while `globals.held` leaves out what only the defaults of fields hold.
-        """
-        key, held = id(obj), self.globals.held
-        if key not in self._constant_ids and key not in held:
-            return None
-        heap, cls = self.heap, class_of(obj)
-        is_data = cls.__eq__ is not object.__eq__
-        if self._copied_members is not None:
-            # As with `deepcopy`, mutable data is copied even if a module holds it too.
-            is_copied = cls.__hash__ is None if is_data else key in self._copied_members
-            if is_copied or key not in held:
-                return None
-        if key in self._constant_nodes:
-            return self._constant_nodes[key]
-        _, name = self.globals.constants.get(key, (obj, f"<global {cls.__name__}...>"))
-        self.globals.keep_watching(obj, name)
-        if not is_data:
-            return heap.pin(obj, name)
-        # Data is shown by its contents, if those form a tree, and otherwise by its name.
-        node = None
-        with suppress(UnsupportedObject, RecursionError):
-            node = heap.freeze(obj, EVERY_ORDER)
-        if node is None or node not in heap.immutable:
-            node = heap.add_constant(obj, name, node)
-        self._constant_nodes[key] = node
-        return node
 
     def copy_default(self, name: str, default: PyObject) -> PyObject:
         """Return a copy of the default of a field, or `MISSING` to leave it in the class."""
         if hasattr(class_of(default), "__get__") and default is getattr(self._root.eager, name):
             return MISSING  # The instance has to read a descriptor through its class.
-        by_id = self.heap.by_id
-        self._copied_members = unique_members(default) - self.globals.sentinels.keys()
-        # With the default `nodes = NODES`, the members of `NODES` are pinned, but the field must
-        # get copies.  The codec never copies what is in `by_id`, so take them out for the moment.
-        pins = {key: by_id.pop(key) for key in self._copied_members & by_id.keys()}
-        try:
-            return self._copy(default, f"self.{name}")
-        finally:
-            self._copied_members = None
-            by_id.update(pins)
+        return self._copier.copy_default(default, f"self.{name}")
 
     # Thawing
-
-    def _owners(self, root: PyObject) -> list[PyObject]:
-        """Return the spec's instance and its components, in the order of their rows."""
-        return [component_at(root, path) for path in self._paths]
-
-    def _build(self, table: Table, owners: list[PyObject]) -> list[PyObject]:
-        """Return the roots of a new copy of a table."""
-        builder, positions = GraphBuilder(self.heap, table, owners), self.heap.control.positions
-        roots = builder.build()
-        if len(positions) > _MAX_POSITIONS:
-            positions.clear()
-        # Members of a set that tie keep their order.  An entry holds its object, so that the `id`
-        # is not reused, unless a weak reference or a `__del__` would notice.
-        observes_deaths = self._codec.has_weak_references | self.heap.has_finalisers
-        for number in chain.from_iterable(map(attrgetter("members"), table)):
-            member = builder.objects[number]
-            positions[id(member)] = number, None if observes_deaths else member
-        for row, obj in zip(table, builder.objects, strict=True):
-            if row.shape.base is set and self.globals.has_unanalysed_code:
-                self.heap.set_layouts.arrange(obj)
-        return roots
 
     def reset(self, instance: PyObject, state: InternedState | None = None) -> None:
         """Give an instance a new copy of the fields of `state`, or else of its own state."""
@@ -196,17 +119,17 @@ class GraphInstances(PythonTierInstances):
 
     def _restore(self, instance: PyObject, table: Table) -> None:
         """Replace the fields of an instance and of its components by a new copy of a table."""
-        owners, self.heap.root = self._owners(instance), instance
+        owners, self.heap.root = self._copier.owners(instance), instance
         if not table:  # The domains of `@init` are listed before there is a state.
             return
-        fields = self._build(table, owners)
+        fields = self._copier.build(table, owners)
         for layout, owner in zip(self._layouts, owners, strict=True):
             attributes = attributes_of(owner)
             restored = {name: attributes[name] for name in layout.components}
             for name, slot in layout.slots.items():
                 if fields[slot.index] is not _UNSET:
                     restored[name] = fields[slot.index]
-            if layout.order is not None:
+            if layout.order is not None:  # The spec may see the order of `vars(self)`.
                 restored = {name: restored[name] for name in fields[layout.order.index]}
             attributes.clear()
             attributes.update(restored)
@@ -222,117 +145,35 @@ class GraphInstances(PythonTierInstances):
         self.heap.visited.clear()
         return [box[0] if box else _UNSET for box in boxes]
 
-    def _present_fields(self, instance: PyObject) -> tuple[list[PyObject], list[PyObject]]:
-        """Return the owners and the fields in the middle of a run, when some may be missing."""
-        owners = [instance] * self._owner_count
-        with suppress(AttributeError):
-            owners = self._owners(instance)
-        return owners, [
-            getattr(slot.owner(instance), "__dict__", {}).get(slot.attribute)
-            for slot in self._slots
-        ]
-
-    def _places(self, table: Table) -> Places:
-        return Places(self.heap, table, self._owner_names, self._field_names)
-
-    def _flatten(
-        self, owners: list[PyObject], roots: list[PyObject], names: Sequence[str]
-    ) -> Numbering:
-        """Return the numbering of `roots`, which have these names.  Raises: `Unfreezable`."""
-        numbering = Numbering(self._codec, owners, roots)
-        if failures := numbering.failures + numbering.shared_namespaces(self.globals.held):
-            number, error = failures[0]
-            places = Places(self.heap, numbering.table, self._owner_names[: len(owners)], names)
-            self._refuse(numbering.objects[number], error, f"`{places.names[number]}`", owners)
-        # The heap sets this flag when it interns a new integer that looks like an `id`.
-        if self.heap.has_new_address:
-            self.heap.has_new_address = False
-            refuse_stored_address(zip(roots, names, strict=True), self.heap.by_id)
-        return numbering
-
-    def _refuse(
-        self, culprit: PyObject, error: UnsupportedObject, place: str, owners: list[PyObject]
-    ) -> NoReturn:
-        """Raise `Unfreezable` for an object that cannot be stored, with the best advice."""
-        _, fields = self._present_fields(self.heap.root)
-        # If a saved local of a process reaches the object, blame that local.
-        for index in self.processes:
-            for local, value in self.heap.frames.saved_values(fields[index]):
-                if id(culprit) in Numbering(self._codec, owners, [value]).references:
-                    raise errors.refusal(error, local, is_local=True)
-        if is_a(culprit, LOCKS):
-            problem = f"{place} is a lock that is still held when the step ends"
-            hint = "release it in the same step, or assign the attribute a stand-in with a flag"
-            raise errors.Unfreezable(problem, hint)
-        if isinstance(error, SharedNamespace):
-            problem = f"{place} shares its `__dict__`, which a copy would not"
-            raise errors.Unfreezable(problem, _REPLAY_INPUTS)
-        refusal = errors.refusal(error, place)
-        is_field = place.strip("`") in self._field_names
-        if is_field or type(error) is not UnsupportedObject or is_a(culprit, (Spec, Component)):
-            raise refusal
-        hint = f"replace it from the spec with plain data or a stand-in; or {_REPLAY_INPUTS}"
-        raise errors.Unfreezable(refusal.args[0], hint)
-
     def _table_of(self, instance: PyObject) -> Table:
         """Return the table of an instance, after deleting the zero counts of its bags.
 
         A *bag* is a `Counter` of the spec's own, in which a count of zero means the same as no
         entry.  The zeros are deleted from the live objects, which are then flattened again.
         """
-        fields, owners = self._slot_objects(instance), self._owners(instance)
-        self._codec.with_zeros.clear()
-        table = self._flatten(owners, fields, self._field_names).table
-        if not self._codec.with_zeros:
-            return table
+        fields, owners = self._slot_objects(instance), self._copier.owners(instance)
+        numbering = self._copier.flatten(owners, fields, self._copier.field_names)
+        if not numbering.with_zeros:
+            return numbering.table
         # A library's `Counter` is no bag.  Nor is one that only the saved locals of processes hold,
         # which are in the fields `self.processes`.
-        bags = self._codec.with_zeros - self._library_counters.find(fields)
+        bags = numbering.with_zeros - self._library_counters.find(fields)
         others = [obj for index, obj in enumerate(fields) if index not in self.processes]
         for obj in Numbering(self._codec, owners, others).objects:
             if id(obj) in bags:
                 for key in zero_keys(obj):
                     dict.__delitem__(obj, key)
-        return self._flatten(owners, fields, self._field_names).table
+        return self._copier.flatten(owners, fields, self._copier.field_names).table
 
     def frozen_fields(self, state: InternedState, instance: PyObject) -> list[Node]:
         """Return the number of the instance's table in every position; check the table if new."""
         table = self._table_of(instance)
         number = self._numbers.get(table)
         if number is None:
-            self._check_limits(table)
-            if self._codec.has_weak_references:
-                self._check_weak_references(table)
+            self._copier.check_new_state(table)
             number = self._numbers[table] = len(self._tables)
             self._tables.append(table)
         return [number] * self.size
-
-    def _check_weak_references(self, table: Table) -> None:
-        """Check that the state keeps every referent alive.  Raises: `Unfreezable`."""
-        if (number := queries.weakly_held(table, self._owner_count, self.heap.parts)) is not None:
-            place = self._places(table).names[number]
-            problem = f"`{place}` is a weak reference to an object that may die at any time"
-            hint = "keep that object in a field too; a frozen dataclass also needs `eq=False`"
-            raise errors.Unfreezable(problem, hint)
-
-    def _check_limits(self, table: Table) -> None:
-        """Check that a new table is not too large, and can be rebuilt.  Raises: `Unfreezable`."""
-        hint = "bound what the steps add with `require(...)`, or build a smaller object"
-        if len(table) > MAX_OBJECTS:
-            problem = f"the state has more than {MAX_OBJECTS:,} objects"
-            raise errors.Unfreezable(problem, hint)
-        if (
-            len(table) > MAX_DEPTH
-            and (root := queries.too_deep_root(table, self._owner_count, MAX_DEPTH)) is not None
-        ):
-            problem = f"`{self._field_names[root]}` is nested too deeply: over {MAX_DEPTH} levels"
-            raise errors.Unfreezable(problem, hint)
-        if any(row.is_hashed for row in table):
-            try:
-                self._build(table, self._owners(self.heap.root))
-            except Exception:  # noqa: BLE001  # A `__hash__` is the user's code.
-                problem = "the state has a key whose hash differs in a copy"
-                raise errors.Unfreezable(problem, _REPLAY_INPUTS) from None
 
     def state_after_action(self, state: InternedState, instance: PyObject) -> InternedState:
         """Return the state of an instance after a step from `state`.
@@ -358,12 +199,12 @@ class GraphInstances(PythonTierInstances):
         A collection that holds one mutable object twice is usually a mistake, and gets a warning.
         Raises: `SpecError` with the mutation of a shared object, if that has led to this mode.
         """
-        repetition = queries.repeated_object(table, self._owner_count)
+        repetition = queries.repeated_object(table, self._copier.owner_count)
         if repetition is None:
             return
         if isinstance(cause := self._description.graph_cause, errors.SharedMutation):
             raise SpecError(cause)
-        name = partial(self._places(table).child_name, repetition.parent)
+        name = partial(self._copier.places(table).child_name, repetition.parent)
         span = self._description.init.span
         self._warn(errors.SharedObject(name(repetition.first), name(repetition.second), span=span))
 
@@ -375,7 +216,7 @@ class GraphInstances(PythonTierInstances):
         """
         self.heap.root = instance
         try:
-            self._flatten(*self._present_fields(instance), self._field_names)
+            self._copier.flatten(*self._copier.present_fields(instance), self._copier.field_names)
             with suppress(OutOfBounds):
                 self._slot_objects(instance)
         except errors.Unfreezable as error:
@@ -397,7 +238,11 @@ class GraphInstances(PythonTierInstances):
         self._description.warnings.setdefault(warning.code, warning)
 
     def _changed_field(self, instance: PyObject) -> str | None:
-        """Return a field in which an instance differs from its state; "..." if it is unknown."""
+        """Return a field in which an instance differs from its state; "..." if it is unknown.
+
+        A difference that a trace would not show gives `None`.  It need not be a change, since one
+        graph can have two tables if members of a set tie.
+        """
         before = _table_number(instance.modelcheck_state)
         try:
             table = self._table_of(instance)
@@ -406,7 +251,7 @@ class GraphInstances(PythonTierInstances):
         if table == self._tables[before]:
             return None
         rows = zip(
-            self._slots, self._values(before), self._places(table).root_values(), strict=True
+            self._slots, self._values(before), self._copier.places(table).root_values(), strict=True
         )
         return next((slot.name for slot, old, new in rows if old != new), None)
 
@@ -415,8 +260,8 @@ class GraphInstances(PythonTierInstances):
 
     def unordered(self, state: InternedState) -> object:
         """Return a key that is equal for states that differ only in the order of their dicts."""
-        owners = self._owners(self.heap.root)
-        roots = self._build(self._tables[_table_number(state)], owners)
+        owners = self._copier.owners(self.heap.root)
+        roots = self._copier.build(self._tables[_table_number(state)], owners)
         return Numbering(self._codec, owners, roots, sorts_dicts=True).table
 
     # Arguments and choices
@@ -431,63 +276,15 @@ class GraphInstances(PythonTierInstances):
 
     def _by_place(self, members: Iterable[PyObject]) -> list[PyObject]:
         """Sort objects whose sort keys tie by where the running instance holds them."""
-        numbering = Numbering(self._codec, *self._present_fields(self.heap.root))
+        numbering = Numbering(self._codec, *self._copier.present_fields(self.heap.root))
         return sorted(members, key=numbering.rank)
 
     def option_nodes(self, objects: list[PyObject]) -> list[Node]:
-        """Return the nodes that label arguments or the options of `oneof` in a transition.
-
-        A label must be the same in every copy of the state.  A tree is labelled by its contents.
-        Any other object is labelled by its place in the state, such as `<self.nodes[0]>`.
-        """
-        heap, nodes, names = self.heap, list[Node](), list[str]()
-        owners, fields = self._present_fields(heap.root)
-        in_state: list[PyObject] = []  # the state's objects, parallel to `names`; listed on demand
-        for obj in objects:
-            if (node := self._codec.node(obj)) is not None:
-                nodes.append(node)
-                continue
-            if contents := self._tuple_contents(obj):  # such as a message
-                if contents not in self._option_nodes:
-                    (self._option_nodes[contents],) = super().option_nodes([obj])
-                nodes.append(self._option_nodes[contents])
-                continue
-            own = self._flatten(owners, [obj], ["choice"]).table
-            if queries.is_tree(own):
-                nodes += super().option_nodes([obj])
-                continue
-            if not in_state:
-                state = Numbering(self._codec, owners, fields)
-                places = self._places(state.table).names
-                in_state, names = [*map(state.objects.__getitem__, places)], [*places.values()]
-            # As owners, the objects of the state are shown by their names, not their contents.
-            table = Numbering(self._codec, in_state, [obj]).table
-            (value,) = Places(heap, table, names, ["choice"]).root_values()
-            if (value, own) not in self._option_nodes:
-                thaw = partial(self._thaw_option, own)
-                self._option_nodes[value, own] = heap.add_label(value, thaw)
-            nodes.append(self._option_nodes[value, own])
-        return nodes
-
-    def _tuple_contents(self, obj: PyObject) -> tuple[object, ...] | None:
-        """Return a key for nested tuples of interned values, and `None` for any other object."""
-        cls, known = type(obj), self.heap.by_id.get
-        if not issubclass(cls, tuple) or cls.__dictoffset__:
-            return None
-        items = [known(id(item)) or self._tuple_contents(item) for item in tuple.__iter__(obj)]
-        return None if None in items else (cls, *items)
-
-    def _thaw_option(self, table: Table) -> PyObject:
-        return self._build(table, self._owners(self.heap.root))[0]
+        """Return the nodes that label arguments or the options of `oneof` in a transition."""
+        return self._labels.nodes(objects)
 
     def copy(self, obj: PyObject) -> PyObject:
-        return self._copy(obj, "argument")
-
-    def _copy(self, obj: PyObject, name: str) -> PyObject:
-        """Return a deep copy that shares only values and constants.  Raises: `Unfreezable`."""
-        table = self._flatten(owners=[], roots=[obj], names=[name]).table
-        (copy,) = self._build(table, owners=[])
-        return copy
+        return self._copier.copy(obj, "argument")
 
     # Values
 
@@ -497,7 +294,7 @@ class GraphInstances(PythonTierInstances):
         return Places(self.heap, table, [], ["it"]).root_values()[0]
 
     def _field_values(self, number: int) -> tuple[Value, ...]:
-        return self._places(self._tables[number]).root_values()
+        return self._copier.places(self._tables[number]).root_values()
 
     def field_value(self, field: int, value_id: int) -> Value:
         """Return a field as a trace shows it.  `value_id` is the number of the state's table."""

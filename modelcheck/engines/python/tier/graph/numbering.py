@@ -12,7 +12,7 @@ For example, after `self.a = self.b = [self]`, the spec is object 0 and the list
 object 1.  Visiting that list gives the inner list the number 2, and finds it numbered the second
 time, so row 1 is `(~2, ~2)`.  Two separate lists would give `(~2, ~3)`, which is another state.
 
-`graph/instances.py` makes a `Numbering` after each run, and uses its table as the identity of the
+`graph/copier.py` makes a `Numbering` after each run, and its table serves as the identity of the
 state.  A row must therefore have all that code could observe of its object.  The tests are in
 `tests/verdicts/test_object_graphs.py`.
 """
@@ -20,7 +20,7 @@ state.  A row must therefore have all that code could observe of its object.  Th
 from __future__ import annotations
 
 import weakref
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Container, Iterable, Sequence
 from enum import IntEnum, auto
 from itertools import chain
@@ -96,6 +96,8 @@ class Numbering:
         """`~number` for each object, by its `id`, which `objects` keeps from being reused."""
         self.failures: list[Failure] = []
         """The objects that cannot be stored, by number.  If there are any, the table is partial."""
+        self.with_zeros: set[int] = set()
+        """The `id`s of the `Counter`s with a zero count, which the caller may want to delete."""
         self._sets: deque[tuple[int, Shape, list[PyObject]]] = deque()
         """The number, shape and children of each set whose members have yet to be visited."""
         self.table = self._search(len(owners))
@@ -170,6 +172,8 @@ class Numbering:
             structure.check_keys(obj, shape.base)
             self._sets.append((number, shape, children))
             return _PLACEHOLDER
+        if shape.base is Counter and 0 in dict.values(obj):
+            self.with_zeros.add(id(obj))
         may_sort = shape.is_mapping and not shape.is_always_ordered
         # The order of a `Map`, the language's immutable mapping, is never part of a state.
         if may_sort and (self._sorts_dicts or shape.base is Map):

@@ -1,4 +1,4 @@
-"""Pure searches in the table of an object graph (`tables.py`), for `graph/instances.py`.
+"""Pure searches in the table of an object graph (`tables.py`).
 
 They find what a copy would falsify, what a report could not show, and what is probably a mistake.
 None touches a live object.  `start` is always the number of the row that lists the roots; the rows
@@ -98,7 +98,7 @@ def weakly_held(table: Table, start: int, values: Container[Reference]) -> int |
     """Return the number of a weak reference whose referent the roots do not keep alive, if any.
 
     `values` has the nodes of compound values, such as frozen dataclasses.  A weak reference to one
-    is always returned: the heap keeps such a value for ever, while in CPython it could die.
+    is always returned: the heap keeps such a value forever, while in CPython it could die.
     """
     strong = {*range(start + 1)}  # the objects that ordinary references reach
     weak: dict[int, Reference] = {}  # the referent of each weak reference among them

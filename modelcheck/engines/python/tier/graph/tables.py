@@ -9,7 +9,7 @@ next object is the list of the *roots*, such as the fields.  With `self.a = self
     1  list (~2, ~2)
     2  list (~0,)
 
-Nodes are positive and `~m` is negative, so the sign tells the two apart.  The children of an object
+Nodes are positive and `~m` is negative, so the sign distinguishes them.  The children of an object
 are its contents and then its attributes; the contents of a mapping are its keys and then its
 values.
 

@@ -1,0 +1,190 @@
+"""Flatten the objects of a spec into a table, build copies of it, and refuse what a copy falsifies.
+
+A *table* has one row for each mutable object, in which `~n` refers to the object of row `n`.  The
+first rows stand for the *owners*: the spec's instance and its components, which are not copied.
+The next lists the *roots*, which are usually the fields.  With `self.a = self.b = [self]`:
+
+    0  OWNER                the spec
+    1  list (~2, ~2)        the fields `a` and `b`
+    2  list (~0,)
+
+`Numbering` makes a table, and `GraphBuilder` makes objects from one.  Neither knows the spec.
+`GraphCopier` adds the owners, the names of the fields, and the checks.
+
+The invariant is that a step behaves on a copy as it would on the original objects.  Where it would
+not, `flatten` or `check_new_state` raises `Unfreezable`, as with "`self.a[0]` is a lock that is
+still held when the step ends".
+
+The tests are in `tests/verdicts/test_object_graphs.py`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final, NoReturn
+
+from modelcheck.engines.python.state_proxies import component_at
+from modelcheck.engines.python.tier import errors
+from modelcheck.engines.python.tier.addresses import refuse_stored_address
+from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
+from modelcheck.engines.python.tier.graph import queries
+from modelcheck.engines.python.tier.graph.codec import GraphCodec
+from modelcheck.engines.python.tier.graph.constants import Constants
+from modelcheck.engines.python.tier.graph.natives import LOCKS
+from modelcheck.engines.python.tier.graph.numbering import Numbering, SharedNamespace
+from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Places, Table
+from modelcheck.engines.python.tier.heap import Heap
+from modelcheck.engines.python.tier.layouts import Layout, Slot
+from modelcheck.lang import Component, Spec
+from modelcheck.lang.order import is_a
+from modelcheck.runtime.structure import PyObject, UnsupportedObject
+
+MAX_OBJECTS: Final = 100_000
+"""The most objects in one state.  Each run copies them all."""
+MAX_DEPTH: Final = 100
+"""The longest that the shortest path to an object may be.  Reports recurse along it."""
+
+_REPLAY_INPUTS: Final = "keep the object's inputs in a field, and build it from them in each step"
+
+
+class GraphCopier:
+    """Copies the graphs of one spec.
+
+    There is a layout for each owner and a slot for each field.  `processes` has the indexes of the
+    fields that hold the saved locals of processes.  The running instance is `heap.root`.
+    """
+
+    def __init__(
+        self,
+        heap: Heap,
+        snapshot: GlobalsSnapshot,
+        layouts: Sequence[Layout],
+        slots: Sequence[Slot],
+        processes: set[int],
+    ) -> None:
+        self._heap, self._snapshot = heap, snapshot
+        self._slots, self._processes = slots, processes
+        self._constants = Constants(heap, snapshot)
+        self.codec = GraphCodec(heap, self._constants)
+        self._paths = [layout.description.path for layout in layouts]
+        self.owner_count = len(self._paths)
+        """This is also the number of the row that lists the fields."""
+        self._owner_names = [f"self.{path}".rstrip(".") for path in self._paths]
+        self.field_names = [f"self.{slot.name}" for slot in slots]
+
+    def owners(self, root: PyObject) -> list[PyObject]:
+        """Return the spec's instance and its components, in the order of their rows."""
+        return [component_at(root, path) for path in self._paths]
+
+    def present_fields(self, instance: PyObject) -> tuple[list[PyObject], list[PyObject]]:
+        """Return the owners and the fields in the middle of a run, when some may be missing."""
+        owners = [instance] * self.owner_count
+        with suppress(AttributeError):
+            owners = self.owners(instance)
+        return owners, [
+            getattr(slot.owner(instance), "__dict__", {}).get(slot.attribute)
+            for slot in self._slots
+        ]
+
+    def places(self, table: Table) -> Places:
+        """Return the names of a state's objects, such as `self.a[0]`, and their values."""
+        return Places(self._heap, table, self._owner_names, self.field_names)
+
+    # Copying
+
+    def flatten(
+        self, owners: list[PyObject], roots: list[PyObject], names: Sequence[str]
+    ) -> Numbering:
+        """Return the numbering of `roots`, which have these names.  Raises: `Unfreezable`."""
+        numbering = Numbering(self.codec, owners, roots)
+        if failures := numbering.failures + numbering.shared_namespaces(self._snapshot.held):
+            number, error = failures[0]
+            places = Places(self._heap, numbering.table, self._owner_names[: len(owners)], names)
+            self._refuse(numbering.objects[number], error, f"`{places.names[number]}`", owners)
+        # The heap sets this flag when it interns a new integer that looks like an `id`.
+        if self._heap.has_new_address:
+            self._heap.has_new_address = False
+            refuse_stored_address(zip(roots, names, strict=True), self._heap.by_id)
+        return numbering
+
+    def build(self, table: Table, owners: list[PyObject]) -> list[PyObject]:
+        """Return the roots of a new copy of a table."""
+        builder = GraphBuilder(self._heap, table, owners)
+        roots = builder.build()
+        self.codec.remember_members(table, builder.objects)
+        # Code that is not instrumented sees the real order of a set, which must be repeatable.
+        for row, obj in zip(table, builder.objects, strict=True):
+            if row.shape.base is set and self._snapshot.has_unanalysed_code:
+                self._heap.set_layouts.arrange(obj)
+        return roots
+
+    def copy(self, obj: PyObject, name: str) -> PyObject:
+        """Return a deep copy that shares only values and constants.  Raises: `Unfreezable`."""
+        table = self.flatten(owners=[], roots=[obj], names=[name]).table
+        (copy,) = self.build(table, owners=[])
+        return copy
+
+    def copy_default(self, default: PyObject, name: str) -> PyObject:
+        """Like `copy`, for the default of a field, which is copied although its class holds it."""
+        with self._constants.copying_default(default):
+            return self.copy(default, name)
+
+    # Refusals
+
+    def _refuse(
+        self, culprit: PyObject, error: UnsupportedObject, place: str, owners: list[PyObject]
+    ) -> NoReturn:
+        """Raise `Unfreezable` for an object that cannot be stored, with the best advice."""
+        _, fields = self.present_fields(self._heap.root)
+        # If a saved local of a process reaches the object, blame that local.
+        for index in self._processes:
+            for local, value in self._heap.frames.saved_values(fields[index]):
+                if id(culprit) in Numbering(self.codec, owners, [value]).references:
+                    raise errors.refusal(error, local, is_local=True)
+        if is_a(culprit, LOCKS):
+            problem = f"{place} is a lock that is still held when the step ends"
+            hint = "release it in the same step, or assign the attribute a stand-in with a flag"
+            raise errors.Unfreezable(problem, hint)
+        if isinstance(error, SharedNamespace):
+            problem = f"{place} shares its `__dict__`, which a copy would not"
+            raise errors.Unfreezable(problem, _REPLAY_INPUTS)
+        refusal = errors.refusal(error, place)
+        is_field = place.strip("`") in self.field_names
+        if is_field or type(error) is not UnsupportedObject or is_a(culprit, (Spec, Component)):
+            raise refusal
+        hint = f"replace it from the spec with plain data or a stand-in; or {_REPLAY_INPUTS}"
+        raise errors.Unfreezable(refusal.args[0], hint)
+
+    def check_new_state(self, table: Table) -> None:
+        """Make the checks that each distinct state needs only once.  Raises: `Unfreezable`."""
+        self._check_limits(table)
+        if self.codec.has_weak_references:
+            self._check_weak_references(table)
+
+    def _check_weak_references(self, table: Table) -> None:
+        """Check that the state keeps every referent alive.  Raises: `Unfreezable`."""
+        if (number := queries.weakly_held(table, self.owner_count, self._heap.parts)) is not None:
+            place = self.places(table).names[number]
+            problem = f"`{place}` is a weak reference to an object that may die at any time"
+            hint = "keep that object in a field too; a frozen dataclass also needs `eq=False`"
+            raise errors.Unfreezable(problem, hint)
+
+    def _check_limits(self, table: Table) -> None:
+        """Check that a new table is not too large, and can be rebuilt.  Raises: `Unfreezable`."""
+        hint = "bound what the steps add with `require(...)`, or build a smaller object"
+        if len(table) > MAX_OBJECTS:
+            problem = f"the state has more than {MAX_OBJECTS:,} objects"
+            raise errors.Unfreezable(problem, hint)
+        if (
+            len(table) > MAX_DEPTH
+            and (root := queries.too_deep_root(table, self.owner_count, MAX_DEPTH)) is not None
+        ):
+            problem = f"`{self.field_names[root]}` is nested too deeply: over {MAX_DEPTH} levels"
+            raise errors.Unfreezable(problem, hint)
+        if any(row.is_hashed for row in table):
+            try:
+                self.build(table, self.owners(self._heap.root))
+            except Exception:  # noqa: BLE001  # A `__hash__` is the user's code.
+                problem = "the state has a key whose hash differs in a copy"
+                raise errors.Unfreezable(problem, _REPLAY_INPUTS) from None
