@@ -54,7 +54,7 @@ Variables = Mapping[object, TypeHint]
 
 
 class HintAnalyser:
-    """Converts annotations; `namespace_of` gives the globals of a user module, by its name.
+    """Converts annotations; `namespace_of` gives the globals of a user module, or else `{}`.
 
     `extended` has the `TypedDict`s that have a subclass, whose dicts they must admit.  With `file`,
     the annotations in the methods of its classes are read too.
@@ -62,7 +62,7 @@ class HintAnalyser:
 
     def __init__(
         self,
-        namespace_of: Callable[[str], Mapping[str, object] | None],
+        namespace_of: Callable[[str], Mapping[str, object]],
         extended: Iterable[type] = (),
         file: LoadedFile | None = None,
     ) -> None:
@@ -78,8 +78,8 @@ class HintAnalyser:
 
     @staticmethod
     def for_file(file: LoadedFile) -> HintAnalyser:
-        def namespace_of(module: str) -> Mapping[str, object] | None:
-            return getattr(file.local_module(module) or file.user_module(module), "namespace", None)
+        def namespace_of(module: str) -> Mapping[str, object]:
+            return getattr(file.local_module(module) or file.user_module(module), "namespace", {})
 
         return HintAnalyser(namespace_of, type_annotations.extended_typed_dicts(file), file)
 
@@ -191,6 +191,7 @@ class HintAnalyser:
             self._instantiating.add(cls)
             empty = replace(hint, attributes={}, items={})
             hint = self._read_class(cls, empty, self._variables_by_class(cls, bound))
+            hint.items.update(self._inherited_items(cls, bound))
             self._instantiating.remove(cls)
         return replace(hint, arguments=items) if items and hint.keys is None else hint
 
@@ -201,7 +202,7 @@ class HintAnalyser:
         """
         by_class = dict.fromkeys(cls.__mro__, variables)
         for subclass in cls.__mro__:
-            namespace = self._namespace_of(subclass.__module__) or {}
+            namespace = self._namespace_of(subclass.__module__)
             for alias in vars(subclass).get("__orig_bases__", ()):
                 base: PyObject = get_origin(alias)
                 arguments = get_args(alias)
@@ -209,6 +210,22 @@ class HintAnalyser:
                 own = dict(zip(type_annotations.type_variables(base), hints, strict=False))
                 by_class[base] = {**by_class.get(base, {}), **own}
         return by_class
+
+    def _inherited_items(self, cls: type, variables: Variables) -> dict[str, TypeHint]:
+        """Return the items that a `TypedDict` inherits, with the type arguments of their bases.
+
+        Its bases are not in its `__mro__`, so `_read_class` takes all its items for its own.
+        """
+        namespace = self._namespace_of(cls.__module__)
+        items: dict[str, TypeHint] = {}
+        for alias in vars(cls).get("__orig_bases__", ()):
+            base = getattr(alias, "__origin__", alias)
+            items |= {
+                name: hint
+                for name, hint in self.analyse(alias, namespace, variables).items.items()
+                if raw_annotations(cls)[name] == raw_annotations(base)[name]  # not redeclared
+            }
+        return items
 
     def _with_metadata(self, hint: TypeHint, metadata: Iterable[object]) -> TypeHint:
         """Add each limit to the members that it fits, and a warning for each other restriction."""
@@ -252,7 +269,7 @@ class HintAnalyser:
         for key in cls.__required_keys__:
             item = items[key]
             module = getattr(item, "__forward_module__", None) or cls.__module__
-            item = type_annotations.evaluate_annotation(item, self._namespace_of(module) or {})
+            item = type_annotations.evaluate_annotation(item, self._namespace_of(module))
             item = get_args(item)[0] if get_origin(item) is Annotated else item
             is_unknown = isinstance(item, type_annotations.InvalidAnnotation)
             if not is_unknown and get_origin(item) is not typing.NotRequired:

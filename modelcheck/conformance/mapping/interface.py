@@ -102,7 +102,7 @@ class Hints(HintAnalyser):
         if not (is_generic or is_typeddict(cls)) or cls in expanding:
             return hint
         bound = dict(zip(getattr(cls, "__parameters__", ()), hint.arguments, strict=False))
-        inner = self._namespace_of(cls.__module__) or {}
+        inner = self._namespace_of(cls.__module__)
         attributes = {
             name: self._analyse(declared, inner, bound, (*expanding, cls))
             for name, declared in raw_annotations(cls).items()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Generic, Literal, TypeVar
+from typing import Generic, Literal, TypedDict, TypeVar
 
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser, is_immutable
 from modelcheck.runtime.description import TypeHint
@@ -22,8 +22,16 @@ class Tagged(Box[Literal[0, 1, 2]], Generic[T]):
     tag: T
 
 
+class Message(TypedDict, Generic[T]):
+    body: T
+
+
+class Vote(Message[Bit], Generic[T]):
+    term: T
+
+
 def hint_of(annotation: object) -> TypeHint:
-    return HintAnalyser({__name__: globals()}.get).analyse(annotation, globals(), {})
+    return HintAnalyser(lambda _: globals()).analyse(annotation, globals(), {})
 
 
 def test_a_base_class_has_its_own_type_arguments() -> None:
@@ -34,3 +42,8 @@ def test_a_base_class_has_its_own_type_arguments() -> None:
 def test_a_record_within_its_own_class_is_as_mutable_as_its_arguments() -> None:
     assert is_immutable(hint_of(Box[Box[Bit]]))
     assert not is_immutable(hint_of(Box[Box[list[Bit]]]))
+
+
+def test_an_inherited_item_has_the_type_argument_of_its_base() -> None:
+    items = hint_of(Vote[Literal[1, 2]]).items
+    assert (items["body"].literals, items["term"].literals) == ((0, 1), (1, 2))
