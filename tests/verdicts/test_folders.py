@@ -408,16 +408,46 @@ def test_a_base_from_a_module_with_a_standard_name_may_be_a_spec(tmp_path: Path)
 
 
 @pytest.mark.parametrize("load", ["specs"], indirect=True)
-@pytest.mark.parametrize("seeding", ["random.Random(0).seed(1)", "SEED = None; random.seed(SEED)"])
+@pytest.mark.parametrize(
+    "seeding",
+    [
+        "random.Random(0).seed(1)",
+        "SEED = None; random.seed(SEED)",
+        "seed = lambda n: random.seed(); seed(1)",
+        "random.seed(1); random.seed()",
+    ],
+)
 def test_a_random_default_needs_a_seed_of_the_shared_generator(load: Load, seeding: str) -> None:
     with pytest.raises(SpecError, match="is random"):
         load(f"import random; {seeding}", init=lose("random.random()"))
 
 
 @pytest.mark.parametrize("load", ["specs", "site-packages"], indirect=True)
-def test_a_random_default_with_a_seed_is_accepted(load: Load) -> None:
-    top = "import random; SEED = 0; random.seed(SEED)"
-    assert violations(load(top, init=lose("random.random()"))) == {}
+@pytest.mark.parametrize(
+    "seeding", ["SEED = 0; random.seed(SEED)", "def seed(n): random.seed(n)\nseed(1)"]
+)
+def test_a_random_default_with_a_seed_is_accepted(load: Load, seeding: str) -> None:
+    assert violations(load(f"import random\n{seeding}", init=lose("random.random()"))) == {}
+
+
+@pytest.mark.parametrize("load", ["src"], indirect=True)
+def test_a_spec_may_seed_its_defaults_through_any_function(load: Load) -> None:
+    top = "import random\ndef set_up(n=1): random.seed(n + 1)"
+    assert violations(load(top, init=lose("random.random()"), imports="link.set_up()")) == {}
+
+
+@pytest.mark.parametrize("load", ["site-packages"], indirect=True)
+def test_a_package_that_seeds_another_generator_does_not_seed_a_default(load: Load) -> None:
+    top = "import random\nOWN = random.Random(0)\nOWN.seed(1)"
+    with pytest.raises(SpecError, match="is random"):
+        load(top, init=lose("random.random()"))
+
+
+@pytest.mark.parametrize("load", ["site-packages"], indirect=True)
+def test_a_log_file_may_be_named_after_the_time(load: Load) -> None:
+    top = "import logging, time\nlog = logging.Logger('link')"
+    init = "log.addHandler(logging.FileHandler(f'{time.time()}.log', delay=True))"
+    assert violations(load(top, init=init)) == {}
 
 
 @pytest.mark.parametrize("load", ["site-packages"], indirect=True)

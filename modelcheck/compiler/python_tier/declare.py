@@ -6,7 +6,7 @@ import ast
 import dis
 import inspect
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from copy import deepcopy
 from dataclasses import replace
 from enum import Enum
@@ -83,12 +83,12 @@ def declare(
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     caches = CacheMonitor(StepControl())
-    external = filter(None, map(loaded.user_module, loaded.executed.external))
+    external = [*filter(None, map(loaded.user_module, loaded.executed.external))]
     modules = [*loaded.local_modules(), *external]
     modules = [module for module in modules if not is_component_module(module.name)]
     installed = installed_modules(modules, KNOWN_PACKAGES) if reads_packages else []
-    _guard_inputs(loaded, name, modules + installed, caches.control)
-    executed = loaded.executed.run_instrumented(instrumentation(caches))
+    with _guard_inputs(loaded, name, modules + installed, external + installed, caches.control):
+        executed = loaded.executed.run_instrumented(instrumentation(caches))
     file = replace(
         loaded,
         namespace=executed.namespace,
@@ -100,15 +100,24 @@ def declare(
 
 
 def _guard_inputs(
-    loaded: LoadedFile, name: str, modules: list[UserModule], control: StepControl
-) -> None:
-    """Have `control` watch for clocks and randomness, if the spec's `modules` may reach any."""
+    loaded: LoadedFile,
+    name: str,
+    modules: list[UserModule],
+    libraries: list[UserModule],
+    control: StepControl,
+) -> AbstractContextManager[None]:
+    """Have `control` watch for clocks and randomness, if the spec's `modules` may reach any.
+
+    Return the context in which to import the spec again.  The `libraries` may not run again.
+    """
     files = {module.source.path: str(module.namespace.get("__file__")) for module in modules}
     errors = library_inputs(index_spec(loaded, name)) if len(modules) > 1 else ()
     deferred = {(files[error.span.path], error.span.line): error for error in errors}
     if deferred or may_reach_source(modules):
         guard = InputGuard(loaded.get_spec(name).cls, modules, deferred)
         control.call, control.watch_default = guard.call, guard.watch_default
+        return guard.watch_import(libraries)
+    return nullcontext()
 
 
 class _Declarer:

@@ -21,6 +21,7 @@ from __future__ import annotations
 import ast
 import io
 import linecache
+import random
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Generator, Mapping, Sequence
@@ -43,6 +44,7 @@ from modelcheck.compiler.python_tier.input_sources import (
     SOURCES,
     Source,
     indirect_uses,
+    mentions_seed,
     sets_seed,
     source_behind,
     source_of,
@@ -65,6 +67,9 @@ _FILES: Final = (
     io.BufferedRandom,
     io.FileIO,
 )
+_GENERATOR_IN_C: Final[PyObject] = super(random.Random, SHARED_GENERATOR)
+_SEED_IN_C: Final[object] = _GENERATOR_IN_C.seed
+"""The method that `random.seed` calls."""
 _MODE_TO_ACCESS: Final = str.maketrans({"a": "w", "x": "w", "+": "rw"})
 """Reduces the mode of a file to `r` for reading and `w` for writing."""
 
@@ -103,7 +108,9 @@ class InputGuard:
         `time.gmtime(self.stamp())` reads the clock only if `stamp` has returned `None`, and a
         profile function does not get the arguments of a C function.
         """
-        self._is_seeded_on_import = any(map(sets_seed, modules))
+        self._is_seeded_on_import = False
+        """Whether the import has so far left the shared generator with a fixed seed."""
+        self._may_seed = any(map(mentions_seed, modules))
         # The profile function runs at every call and return, so use the cheaper one if it suffices.
         self._profile = self._on_any_event if deferred or self._indirect else self._on_event
 
@@ -116,6 +123,25 @@ class InputGuard:
         finally:
             sys.setprofile(None)
             self._finish(previous)
+
+    @contextmanager
+    def watch_import(self, libraries: Sequence[UserModule]) -> Generator[None]:
+        """Watch the import of the spec for a seed, after which a default may draw random numbers.
+
+        The `libraries` are imported already, so only their source can show a seed.
+        """
+        previous = sys.getprofile()
+        self._is_seeded_on_import = any(map(sets_seed, libraries))
+        if self._may_seed:  # Profiling slows the import down.
+            sys.setprofile(self._on_import_event)
+        try:
+            yield
+        finally:
+            self._finish(previous)
+
+    def _on_import_event(self, frame: FrameType, event: str, callee: PyObject) -> None:
+        if event == "c_call" and callee == _SEED_IN_C:
+            self._is_seeded_on_import = frame.f_locals.get("a") is not None  # `Random.seed(a)`
 
     @contextmanager
     def watch_default(self, owners: list[str]) -> Generator[None]:

@@ -24,14 +24,12 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date
 from functools import partial
-from types import BuiltinFunctionType, ModuleType
+from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.python_tier.effects import last_name
 from modelcheck.compiler.python_tier.installed_sources import imported_packages
-from modelcheck.compiler.python_tier.logging_flow import (
-    value_of,
-)
+from modelcheck.compiler.python_tier.logging_flow import value_of
 from modelcheck.compiler.python_tier.observations import PLAIN_MODULES, unknown_imports
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
 from modelcheck.lang.order import is_a
@@ -158,7 +156,7 @@ def source_behind(holder: PyObject) -> Source | None:
 def may_reach_source(modules: Sequence[UserModule]) -> bool:
     """Return whether `modules`, or code that they import, may call a clock or randomness."""
     nodes = walk(*(module.tree for module in modules))
-    names = {getattr(node, "name", last_name(node)) for node in nodes}
+    names = {*map(_name_of, nodes)}
     # An import at the top level has run, so it is harmless if it is of one of `modules`, which are
     # searched here.  An import in a function may load a further part of their packages.
     in_functions = walk(*of_type(nodes, ast.FunctionDef, ast.AsyncFunctionDef))
@@ -172,17 +170,36 @@ def may_reach_source(modules: Sequence[UserModule]) -> bool:
     )
 
 
+def mentions_seed(module: UserModule) -> bool:
+    """Return whether a module uses, imports or defines the name `seed`."""
+    return "seed" in map(_name_of, walk(module.tree))
+
+
+def _name_of(node: ast.AST) -> str:
+    return getattr(node, "name", last_name(node))
+
+
 def sets_seed(module: UserModule) -> bool:
-    """Return whether the top level of a module has `random.seed(1)` or `random.seed(SEED)`."""
-    for statement in module.tree.body:
+    """Return whether the top level of a module has `random.seed(SEED)`, or a wrapper's `seed(1)`.
+
+    This is for a library whose import the guard cannot watch.  It assumes, and does not check, that
+    a function called `seed` is such a wrapper, unless it is a generator's method or written in C.
+    """
+    for statement in reversed(module.tree.body):  # The last seed counts.
         match statement:
-            case ast.Expr(ast.Call(function, [ast.Constant() | ast.Name() as seed])) if (
-                value_of(function, module.namespace) is random.seed
-            ):
+            case ast.Expr(ast.Call(function, [seed])) if _is_seeder(function, module):
                 return not may_be_none(seed, dict(module.namespace), {})
             case _:
                 pass
     return False
+
+
+def _is_seeder(function: ast.expr, module: UserModule) -> bool:
+    callee = value_of(function, module.namespace)
+    unbound = getattr(callee, "__func__", callee)
+    if unbound is random.Random.seed:
+        return callee == random.seed
+    return last_name(function) == "seed" and is_a(unbound, FunctionType)
 
 
 def indirect_uses(modules: Iterable[UserModule]) -> dict[str, list[ast.expr]]:

@@ -56,10 +56,12 @@ _FORMATTERS: Final = frozenset(
 )
 """The methods of times, strings and bytes that logging commonly applies."""
 _LOG_SETTINGS: Final = frozenset(
-    {"setLevel", "disable", "addLevelName"}
-    | {"addFilter", "removeFilter", "addHandler", "removeHandler"}
+    {"setLevel", "disable", "addLevelName", "addFilter", "removeFilter", "removeHandler"}
 )
-"""The functions of `logging` whose effect code can read back, as in `log.level`."""
+"""The functions of `logging` whose effect code can read back, as in `log.level`.
+
+`addHandler` is left out, since a log file is often named after the time.
+"""
 _OPERATORS: Final = (
     *(ast.BinOp, ast.UnaryOp, ast.Compare, ast.Attribute, ast.Subscript, ast.keyword),
     *(ast.JoinedStr, ast.FormattedValue, ast.Tuple, ast.List, ast.Dict),
