@@ -1,4 +1,4 @@
-"""Tell a library's `Counter`s, which keep their zero counts, from a spec's bags (decision 003).
+"""Distinguish a library's `Counter`s, which keep zero counts, from a spec's bags (decision 003).
 
 A spec's `Counter` is a bag, so its zero counts are dropped after each step.  Code that was not
 written for the checker may rely on them, and dropping them could then hide a violation.  The Python
@@ -21,6 +21,10 @@ attribute that a library uses counts as reflection, unless it is listed as *blin
 attribute of its arguments.  Those that only format a value reveal the attributes of objects with a
 `__repr__`, which may be generated, as that of a dataclass is.
 
+An `__eq__` may be generated too.  Two `Counter`s are equal whatever their zeros, but a `Counter`
+and a plain dict are not.  So it counts if the libraries both compare objects and make plain dicts.
+A dict that the spec itself passes to such a comparison is not noticed.
+
 The tests are `test_library_counters.py` and `test_library_state.py` in `tests/verdicts/`.
 """
 
@@ -29,6 +33,7 @@ from __future__ import annotations
 import ast
 import builtins
 import gc
+import re
 import sys
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
@@ -61,9 +66,15 @@ _BLIND: Final = frozenset({
 _FORMATTING: Final = frozenset({"ascii", "format", "logging", "print", "repr", "str", "warnings"})
 """The builtins and modules that are blind, except that they call `__repr__`."""
 _REFLECTIVE_MEMBERS: Final = frozenset(
-    {"*", "asdict", "astuple", "attrgetter", "format_map", "getattr", "vars"}
+    {"*", "asdict", "astuple", "attrgetter", "format_map", "getattr", "replace", "vars"}
 )
-"""The members that count as reflection even if they come from a blind module or type."""
+"""The members that count as reflection even if they come from a blind module or type.
+
+`dataclasses.replace` is one because it passes every field to `__init__`.
+"""
+_COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
+"""The syntax and the methods that call `__eq__`, as `_word` names them."""
+_PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
 _BUILTINS: Final = frozenset(filter(str.islower, [*vars(builtins), "__builtins__"]))
 """The builtins other than exceptions and constants."""
 
@@ -85,8 +96,6 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
         # A pattern, or a template such as "{0.users}", may read any attribute.
         case ast.MatchClass() | ast.Attribute(attr="format"):
             return {"getattr"}
-        case ast.alias("replace") | ast.Attribute(ast.Name("dataclasses"), "replace"):
-            return {"getattr"}  # It passes every field to `__init__`.
         case ast.Attribute(attr=name) | ast.alias(name):
             return {name} if name.endswith("__") else {name} & _REFLECTIVE_MEMBERS
         case ast.BinOp(right=ast.Constant()):  # `x % 2` formats no object.
@@ -97,9 +106,17 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
             return set()
 
 
-def _type_nodes(node: ast.AST) -> Iterable[ast.AST]:
-    """Return the nodes that `node` uses only as types, such as `str` in `name: str`."""
+def _word(node: ast.AST) -> str:
+    """Return the name of a variable or an attribute, and the kind of any other node."""
+    return getattr(node, "id", getattr(node, "attr", type(node).__name__))
+
+
+def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
+    """Return the parts of `node` that only look like reflection, such as `str` in `name: str`."""
     match node:
+        # This is a method of a string or a date: `dataclasses.replace` has one positional argument.
+        case ast.Call(ast.Attribute(attr="replace") as method, [] | [_, _, *_]):
+            return [method]
         case (
             ast.AnnAssign(annotation=hint)
             | ast.arg(annotation=hint)
@@ -126,6 +143,8 @@ class _AttributeUses(NamedTuple):
     """Those that are used other than by a subscript or one of `_COUNT_METHODS`."""
     external: set[str]
     """The names of the code without known source that libraries use, other than `_BLIND`."""
+    compares_dicts: bool
+    """Whether an `__eq__` may compare an attribute with a plain dict."""
 
 
 class LibraryCounters:
@@ -143,14 +162,16 @@ class LibraryCounters:
     def _uses(self) -> _AttributeUses:
         reads: dict[ast.AST, str] = {}
         counted: set[ast.AST] = set()  # the expressions of which only the counts are used
-        external, packages, types = set[str](), set[str](), set[ast.AST]()
+        external, packages, blind = set[str](), set[str](), set[ast.AST]()
+        words: set[str] = set()
         for module, tree in self._libraries.items():
             package = module.partition(".")[0]
             packages.add(package)
             for node in ast.walk(tree):  # yields a parent before its children
-                types.update(_type_nodes(node))
-                if node not in types:
+                blind.update(_blind_nodes(node))
+                if node not in blind:
                     external |= _external_names(node, package)
+                    words.add(_word(node))
                 match node:
                     case ast.Subscript(value):
                         counted.add(value)
@@ -163,7 +184,10 @@ class LibraryCounters:
         # A package may have a part without source, such as a C extension.
         packages -= {name.partition(".")[0] for name in sys.modules.keys() - self._libraries.keys()}
         inspected = {reads[node] for node in reads.keys() - counted}
-        return _AttributeUses({*reads.values()}, inspected, external - packages - _BLIND)
+        compares_dicts = bool(words & _COMPARISONS and words & _PLAIN_DICTS)
+        return _AttributeUses(
+            {*reads.values()}, inspected, external - packages - _BLIND, compares_dicts
+        )
 
     def _may_see_zeros(self, cls: type, modules: set[str], name: str, value: PyObject) -> bool:
         """Return whether a library could see a zero count within `value`.
@@ -172,13 +196,14 @@ class LibraryCounters:
         """
         harmless = _FORMATTING if cls.__repr__ is object.__repr__ else frozenset[str]()
         is_analysable = modules <= self._libraries.keys() and self._uses.external <= harmless
-        if not is_analysable:
+        if not is_analysable or (self._uses.compares_dicts and cls.__eq__ is not object.__eq__):
             return True
-        # The source spells the private attribute `_Class__x` as `__x`.
-        unmangled = name[name.find("__") :] if "__" in name else name
+        # The source spells the private attribute `_Class__x` as `__x`.  The name of the class may
+        # have underscores too, so take every suffix that starts with two.
+        unmangled = re.findall(r"(?=(__.+))", name)
         # A subscript of any other container may yield a whole `Counter`, so each read counts.
         revealing = self._uses.inspected if type(value) is Counter else self._uses.read
-        return not revealing.isdisjoint({name, unmangled})
+        return not revealing.isdisjoint({name, *unmangled})
 
     def find(self, roots: Iterable[PyObject]) -> set[int]:
         """Return the `id`s of the libraries' `Counter`s that `roots` reach.

@@ -32,7 +32,12 @@ RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
         (RECORD, "'%s' % self"),
         (RECORD, "'{}'.format(self)"),
         (RECORD, "self.__repr__()"),
+        (RECORD, "self == Table({})"),
+        (RECORD, "[Table(dict())].count(self)"),
         # These see no zero.
+        (RECORD, "self == Table(Counter())"),
+        (PLAIN, "self == {}"),
+        (RECORD, "'a'.replace('a', 'b')"),
         (PLAIN, "f'{self}' + '{}'.format(self)"),
         (RECORD, "max(self.counts['a'], 1) % 2, isinstance(self, str)"),
         (f"import math, dataclasses\n{RECORD}", "math.floor(self.counts.total())"),
@@ -55,7 +60,15 @@ def test_a_zero_is_kept_if_it_changes_a_result_in_cpython(
     assert bool(kept) == (table.view() != without_zero)
 
 
-@pytest.mark.parametrize("source", ["from . import speedups", "from dataclasses import replace"])
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from . import speedups",
+        "from dataclasses import replace",
+        "import dataclasses as dc\nclone = dc.replace",
+        "import copy\ndef clone(table): return copy.replace(table)",
+    ],
+)
 def test_a_zero_is_kept_for_code_without_source(
     monkeypatch: pytest.MonkeyPatch, source: str
 ) -> None:
@@ -63,3 +76,11 @@ def test_a_zero_is_kept_for_code_without_source(
     table = type("Table", (), {"__module__": "held"})()
     vars(table)["counts"] = Counter(a=0)
     assert LibraryCounters((), {"held": ast.parse(source)}).find([table])
+
+
+@pytest.mark.parametrize("name", ["Pool", "Pool_", "My__Pool"])
+def test_a_zero_is_kept_in_a_private_attribute(name: str) -> None:
+    source = f"class {name}:\n def size(self): return len(self.__counts)"
+    pool = type(name, (), {"__module__": "held"})()
+    vars(pool)[f"_{name}__counts"] = Counter(a=0)
+    assert LibraryCounters((), {"held": ast.parse(source)}).find([pool])

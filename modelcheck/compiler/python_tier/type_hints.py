@@ -54,7 +54,7 @@ Variables = Mapping[object, TypeHint]
 
 
 class HintAnalyser:
-    """Converts annotations; `namespace_of` gives the globals of a user module, by its name.
+    """Converts annotations; `namespace_of` gives the globals of a user module, or else `{}`.
 
     `extended` has the `TypedDict`s that have a subclass, whose dicts they must admit.  With `file`,
     the annotations in the methods of its classes are read too.
@@ -62,7 +62,7 @@ class HintAnalyser:
 
     def __init__(
         self,
-        namespace_of: Callable[[str], Mapping[str, object] | None],
+        namespace_of: Callable[[str], Mapping[str, object]],
         extended: Iterable[type] = (),
         file: LoadedFile | None = None,
     ) -> None:
@@ -78,8 +78,8 @@ class HintAnalyser:
 
     @staticmethod
     def for_file(file: LoadedFile) -> HintAnalyser:
-        def namespace_of(module: str) -> Mapping[str, object] | None:
-            return getattr(file.local_module(module) or file.user_module(module), "namespace", None)
+        def namespace_of(module: str) -> Mapping[str, object]:
+            return getattr(file.local_module(module) or file.user_module(module), "namespace", {})
 
         return HintAnalyser(namespace_of, type_annotations.extended_typed_dicts(file), file)
 
@@ -167,7 +167,7 @@ class HintAnalyser:
     def _union_hint(self, options: tuple[TypeHint, ...]) -> TypeHint:
         """Return the hint of a union, and record in each `TypedDict` the keys of the others.
 
-        A dict has no class at run time, so only its keys tell the members apart.  This changes the
+        A dict has no class at run time, so only its keys distinguish the members.  This changes the
         shared hint of the `TypedDict`, and so applies to all its uses.
         """
         for option, other in permutations(options, 2):
@@ -189,9 +189,43 @@ class HintAnalyser:
         if any(item.has_bounds for item in items) and cls not in self._instantiating:
             bound = dict(zip(type_annotations.type_variables(cls), items, strict=False))
             self._instantiating.add(cls)
-            hint = self._read_class(cls, replace(hint, attributes={}, items={}), bound)
+            empty = replace(hint, attributes={}, items={})
+            hint = self._read_class(cls, empty, self._variables_by_class(cls, bound))
+            hint.items.update(self._inherited_items(cls, bound))
             self._instantiating.remove(cls)
         return replace(hint, arguments=items) if items and hint.keys is None else hint
+
+    def _variables_by_class(self, cls: type, variables: Variables) -> dict[type, Variables]:
+        """Return what the type variables mean in `cls`, where they are given, and in each base.
+
+        With `class Tagged(Box[int], Generic[T])`, the `T` of `Box` is `int` in any `Tagged[...]`.
+        """
+        by_class = dict.fromkeys(cls.__mro__, variables)
+        for subclass in cls.__mro__:
+            namespace = self._namespace_of(subclass.__module__)
+            for alias in vars(subclass).get("__orig_bases__", ()):
+                base: PyObject = get_origin(alias)
+                arguments = get_args(alias)
+                hints = (self.analyse(each, namespace, by_class[subclass]) for each in arguments)
+                own = dict(zip(type_annotations.type_variables(base), hints, strict=False))
+                by_class[base] = {**by_class.get(base, {}), **own}
+        return by_class
+
+    def _inherited_items(self, cls: type, variables: Variables) -> dict[str, TypeHint]:
+        """Return the items that a `TypedDict` inherits, with the type arguments of their bases.
+
+        Its bases are not in its `__mro__`, so `_read_class` takes all its items for its own.
+        """
+        namespace = self._namespace_of(cls.__module__)
+        items: dict[str, TypeHint] = {}
+        for alias in vars(cls).get("__orig_bases__", ()):
+            base = getattr(alias, "__origin__", alias)
+            items |= {
+                name: hint
+                for name, hint in self.analyse(alias, namespace, variables).items.items()
+                if raw_annotations(cls)[name] == raw_annotations(base)[name]  # not redeclared
+            }
+        return items
 
     def _with_metadata(self, hint: TypeHint, metadata: Iterable[object]) -> TypeHint:
         """Add each limit to the members that it fits, and a warning for each other restriction."""
@@ -235,7 +269,7 @@ class HintAnalyser:
         for key in cls.__required_keys__:
             item = items[key]
             module = getattr(item, "__forward_module__", None) or cls.__module__
-            item = type_annotations.evaluate_annotation(item, self._namespace_of(module) or {})
+            item = type_annotations.evaluate_annotation(item, self._namespace_of(module))
             item = get_args(item)[0] if get_origin(item) is Annotated else item
             is_unknown = isinstance(item, type_annotations.InvalidAnnotation)
             if not is_unknown and get_origin(item) is not typing.NotRequired:
@@ -248,15 +282,18 @@ class HintAnalyser:
             is_dict = type_annotations.is_typed_dict(cls)
             self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
             if not issubclass(cls, Sort | Enum):
-                self._read_class(cls, self._classes[cls], variables={})
+                self._read_class(cls, self._classes[cls], by_class={})
         return self._classes[cls]
 
-    def _read_class(self, cls: type, hint: TypeHint, variables: Variables) -> TypeHint:
+    def _read_class(
+        self, cls: type, hint: TypeHint, by_class: Mapping[type, Variables]
+    ) -> TypeHint:
         """Fill in the attributes or items of `hint`, and return it."""
         parts = hint.attributes if hint.keys is None else hint.items
         for base in reversed(cls.__mro__):
             if not (namespace := self._namespace_of(base.__module__)):
                 continue
+            variables = by_class.get(base, {})
             body = self._file and find_class_body(base, self._file)
             spans = body.annotation_spans if body else {}
             for name, annotation in raw_annotations(base).items():
@@ -300,10 +337,10 @@ def is_compound(hint: TypeHint) -> bool:
 def is_immutable(hint: TypeHint, enclosing: tuple[type, ...] = ()) -> bool:
     """Return whether a hint admits only scalars, and tuples, frozen sets and records of them."""
     cls, parts = hint.cls, (*hint.options, *hint.arguments, *hint.attributes.values())
-    if issubclass(cls, _SCALARS) or hint.literals is not None or cls in enclosing:
+    if issubclass(cls, _SCALARS) or hint.literals is not None:
         return True
-    if hint.options:
-        return all(is_immutable(option, enclosing) for option in hint.options)
+    if hint.options or cls in enclosing:  # A caller checks the attributes of an enclosing class.
+        return all(is_immutable(part, enclosing) for part in (*hint.options, *hint.arguments))
     options = getattr(cls, "__dataclass_params__", None)
     is_record = options is not None and options.frozen and options.eq
     is_frozen = is_record or (issubclass(cls, (tuple, frozenset)) and bool(parts))
