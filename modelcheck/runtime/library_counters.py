@@ -22,8 +22,9 @@ attribute of its arguments.  Those that only format a value reveal the attribute
 `__repr__`, which may be generated, as that of a dataclass is.
 
 An `__eq__` may be generated too.  Two `Counter`s are equal whatever their zeros, but a `Counter`
-and a plain dict are not.  So it counts if the libraries both compare objects and make plain dicts.
-A dict that the spec itself passes to such a comparison is not noticed.
+and a plain dict are not.  So it counts if the libraries both compare objects and make plain dicts,
+and could put one into the attribute: by assigning to it, or by passing arguments to its class.  A
+dict that the spec itself puts there, or a class that it passes to a library, is not noticed.
 
 The tests are `test_library_counters.py` and `test_library_state.py` in `tests/verdicts/`.
 """
@@ -75,6 +76,10 @@ _REFLECTIVE_MEMBERS: Final = frozenset(
 _COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
 """The syntax and the methods that call `__eq__`, as `_word` names them."""
 _PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
+_INDIRECT_WRITERS: Final = frozenset(
+    {"__class__", "__init__", "__setattr__", "classmethod", "cls", "setattr", "type"}
+)
+"""The words by which code may set an attribute without naming either it or its class."""
 _BUILTINS: Final = frozenset(filter(str.islower, [*vars(builtins), "__builtins__"]))
 """The builtins other than exceptions and constants."""
 
@@ -107,7 +112,9 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
 
 
 def _word(node: ast.AST) -> str:
-    """Return the name of a variable or an attribute, and the kind of any other node."""
+    """Return the name of a variable, an attribute or a renamed import, or else the node's kind."""
+    if isinstance(node, ast.alias) and node.asname:
+        return node.name
     return getattr(node, "id", getattr(node, "attr", type(node).__name__))
 
 
@@ -124,6 +131,27 @@ def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
             | ast.Call(ast.Name("isinstance"), [_, ast.Name() as hint])
         ) if hint is not None:
             return ast.walk(hint)
+        case _:
+            return ()
+
+
+def _dictless_nodes(node: ast.AST) -> Iterable[ast.AST]:
+    """Return the targets and classes in `node` that certainly receive no plain dict from it."""
+    match node:
+        case (
+            ast.Assign([target], ast.Call(maker))
+            | ast.AnnAssign(
+                target, value=ast.Call(_, [], [ast.keyword("default_factory", maker), *_])
+            )
+            | ast.AnnAssign(target, value=ast.Call(maker))
+        ) if _word(maker) == "Counter":
+            return [target]
+        case (
+            ast.AnnAssign(name, value=None | ast.Constant())
+            | ast.Call(name, [], [])
+            | ast.keyword("default_factory", name)
+        ):
+            return [name]
         case _:
             return ()
 
@@ -145,6 +173,8 @@ class _AttributeUses(NamedTuple):
     """The names of the code without known source that libraries use, other than `_BLIND`."""
     compares_dicts: bool
     """Whether an `__eq__` may compare an attribute with a plain dict."""
+    receivers: set[str]
+    """The names of the attributes, classes and functions that may be given such a dict."""
 
 
 class LibraryCounters:
@@ -163,16 +193,20 @@ class LibraryCounters:
         reads: dict[ast.AST, str] = {}
         counted: set[ast.AST] = set()  # the expressions of which only the counts are used
         external, packages, blind = set[str](), set[str](), set[ast.AST]()
-        words: set[str] = set()
+        words: dict[ast.AST, str] = {}
+        dictless, generic_callees = set[ast.AST](), set[ast.AST]()
         for module, tree in self._libraries.items():
             package = module.partition(".")[0]
             packages.add(package)
             for node in ast.walk(tree):  # yields a parent before its children
                 blind.update(_blind_nodes(node))
+                dictless.update(_dictless_nodes(node))
                 if node not in blind:
                     external |= _external_names(node, package)
-                    words.add(_word(node))
+                    words[node] = _word(node)
                 match node:
+                    case ast.Call(ast.Subscript(value)):
+                        generic_callees.add(value)
                     case ast.Subscript(value):
                         counted.add(value)
                     case ast.Attribute(value, name, ast.Load()):
@@ -184,9 +218,13 @@ class LibraryCounters:
         # A package may have a part without source, such as a C extension.
         packages -= {name.partition(".")[0] for name in sys.modules.keys() - self._libraries.keys()}
         inspected = {reads[node] for node in reads.keys() - counted}
-        compares_dicts = bool(words & _COMPARISONS and words & _PLAIN_DICTS)
+        used = {*words.values()}
+        compares_dicts = bool(used & _COMPARISONS and used & _PLAIN_DICTS)
+        # `self.users[key] = 1` does not replace `users`, but `Pool[str]({})` does call `Pool`.
+        dictless |= (counted & reads.keys()) - generic_callees
+        receivers = {words[node] for node in words.keys() - dictless}
         return _AttributeUses(
-            {*reads.values()}, inspected, external - packages - _BLIND, compares_dicts
+            {*reads.values()}, inspected, external - packages - _BLIND, compares_dicts, receivers
         )
 
     def _may_see_zeros(self, cls: type, modules: set[str], name: str, value: PyObject) -> bool:
@@ -196,11 +234,18 @@ class LibraryCounters:
         """
         harmless = _FORMATTING if cls.__repr__ is object.__repr__ else frozenset[str]()
         is_analysable = modules <= self._libraries.keys() and self._uses.external <= harmless
-        if not is_analysable or (self._uses.compares_dicts and cls.__eq__ is not object.__eq__):
+        if not is_analysable:
             return True
         # The source spells the private attribute `_Class__x` as `__x`.  The name of the class may
         # have underscores too, so take every suffix that starts with two.
         unmangled = re.findall(r"(?=(__.+))", name)
+        writers = {name, *unmangled, cls.__name__, *_INDIRECT_WRITERS}
+        if (
+            self._uses.compares_dicts
+            and cls.__eq__ is not object.__eq__
+            and writers & self._uses.receivers
+        ):
+            return True
         # A subscript of any other container may yield a whole `Counter`, so each read counts.
         revealing = self._uses.inspected if type(value) is Counter else self._uses.read
         return not revealing.isdisjoint({name, *unmangled})

@@ -34,7 +34,13 @@ RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
         (RECORD, "self.__repr__()"),
         (RECORD, "self == Table({})"),
         (RECORD, "[Table(dict())].count(self)"),
+        (RECORD, "self == type(self)({})"),
+        (
+            f"{RECORD}\n  def reset(self): self.counts = {{}}; return self",
+            "self == Table().reset()",
+        ),
         # These see no zero.
+        (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
         (RECORD, "self == Table(Counter())"),
         (PLAIN, "self == {}"),
         (RECORD, "'a'.replace('a', 'b')"),
