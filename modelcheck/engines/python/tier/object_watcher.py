@@ -37,7 +37,7 @@ from enum import Enum
 from functools import cached_property, cmp_to_key, partial, partialmethod, singledispatchmethod
 from io import BufferedReader, TextIOWrapper
 from itertools import islice
-from operator import attrgetter, methodcaller
+from operator import attrgetter, is_, methodcaller
 from random import SystemRandom
 from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleNamespace
 from typing import Final, TypeAlias
@@ -104,8 +104,10 @@ class ObjectWatcher:
         """The containers, functions and instances that `watch` has been given, by `id`."""
         self._library_caches: dict[PyObject, int] = {}
         """The `functools` caches of installed code, each with its misses when it was last read."""
-        self._past_values: dict[PyObject, dict[int, PyObject]] = {}
-        """For each of those caches, all the values that it is known to have held, by `id`."""
+        self._past_values: dict[PyObject, list[PyObject]] = {}
+        """For each of those caches, its values when it was last read in full."""
+        self._cleared_caches: set[PyObject] = set()
+        """Those that have ever dropped a value."""
         self.may_clear_caches = False
         """Whether any watched code or object refers to a `cache_clear`."""
 
@@ -145,15 +147,18 @@ class ObjectWatcher:
         return added
 
     def take_refilled_values(self) -> list[Named]:
-        """Return the values of each installed cache that has ever dropped one.
+        """Return at least the new values of each installed cache that has ever dropped one.
 
         It reads every cache in full, so call it only if `may_clear_caches`.
         """
         refilled: list[Named] = []
         for function, past in self._past_values.items():
-            present = _cached_values(function)
-            past.update(present)
-            if len(past) > len(present):
+            present = self._past_values[function] = _cached_values(function)
+            if len(past) <= len(present) and all(map(is_, past, present)):
+                present = present[len(past) :]  # It has only grown, which is the common case.
+            elif {*map(id, past)} - {*map(id, present)}:
+                self._cleared_caches.add(function)
+            if function in self._cleared_caches:
                 refilled += _named_results(function, present)
         return refilled
 
@@ -301,15 +306,15 @@ def _is_trusted(module: object) -> bool:
     return is_standard_namespace(namespace)
 
 
-def _cached_values(function: PyObject, known: int = 0) -> dict[int, PyObject]:
-    """Return a `functools` cache's values by `id`, at least those after the first `known` misses.
+def _cached_values(function: PyObject, known: int = 0) -> list[PyObject]:
+    """Return a `functools` cache's values, at least those after the first `known` misses.
 
     Only the garbage collector can list them: an unbounded cache has them in a dict, and any other
     refers to them itself, beside a dict of its links.
     """
     info = function.cache_info()
     if not info.currsize:
-        return {}
+        return []
     parts: list[PyObject] = [
         part for part in gc.get_referents(function) if part is not vars(function)
     ]
@@ -317,14 +322,13 @@ def _cached_values(function: PyObject, known: int = 0) -> dict[int, PyObject]:
     if info.maxsize is None:
         # Each miss appends a value.  If the count has not grown, the cache was cleared: take all.
         count = info.misses - known if info.misses > known else None
-        parts = [*islice(reversed(table.values()), count)]
-    values = dict(zip(map(id, parts), parts, strict=True))
-    values.pop(id(table), None)
-    return values
+        return [*islice(reversed(table.values()), count)][::-1]  # oldest first
+    del parts[[*map(id, parts)].index(id(table))]  # `remove` would call the values' `__eq__`.
+    return parts
 
 
-def _named_results(function: PyObject, values: Mapping[int, PyObject]) -> list[Named]:
-    return [(value, f"{function.__name__}(...)") for value in values.values()]
+def _named_results(function: PyObject, values: Iterable[PyObject]) -> list[Named]:
+    return [(value, f"{function.__name__}(...)") for value in values]
 
 
 def _settings(context: Context) -> str:
