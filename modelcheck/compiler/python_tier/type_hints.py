@@ -199,14 +199,16 @@ class HintAnalyser:
         """Return what the type variables mean in `cls`, where they are given, and in each base.
 
         With `class Tagged(Box[int], Generic[T])`, the `T` of `Box` is `int` in any `Tagged[...]`.
+        With a bare `Box` as the base, it admits everything.
         """
-        by_class = dict.fromkeys(cls.__mro__, variables)
+        by_class = {cls: variables}
         for subclass in cls.__mro__:
             namespace = self._namespace_of(subclass.__module__)
+            given = by_class.get(subclass, {})
             for alias in vars(subclass).get("__orig_bases__", ()):
                 base: PyObject = get_origin(alias)
                 arguments = get_args(alias)
-                hints = (self.analyse(each, namespace, by_class[subclass]) for each in arguments)
+                hints = (self.analyse(each, namespace, given) for each in arguments)
                 own = dict(zip(type_annotations.type_variables(base), hints, strict=False))
                 by_class[base] = {**by_class.get(base, {}), **own}
         return by_class
@@ -283,6 +285,8 @@ class HintAnalyser:
             self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
             if not issubclass(cls, Sort | Enum):
                 self._read_class(cls, self._classes[cls], by_class={})
+            if is_dict:
+                self._classes[cls].items.update(self._inherited_items(cls, {}))
         return self._classes[cls]
 
     def _read_class(

@@ -47,3 +47,17 @@ def test_a_record_within_its_own_class_is_as_mutable_as_its_arguments() -> None:
 def test_an_inherited_item_has_the_type_argument_of_its_base() -> None:
     items = hint_of(Vote[Literal[1, 2]]).items
     assert (items["body"].literals, items["term"].literals) == ((0, 1), (1, 2))
+
+
+def test_a_bare_base_class_takes_no_type_argument() -> None:
+    class Labelled(Box, Generic[T]):
+        label: T
+
+    attributes = hint_of(Labelled[Bit]).attributes
+    assert (attributes["item"].literals, attributes["label"].literals) == (None, (0, 1))
+
+
+def test_a_typed_dict_without_type_parameters_inherits_bounds() -> None:
+    class Flag(Message[Bit]): ...
+
+    assert hint_of(Flag).items["body"].literals == (0, 1)
