@@ -138,7 +138,8 @@ def _queries(tree: ast.Module, text: str) -> Iterator[tuple[str, str]]:
 
 
 def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
-    modules = spec.file.local_modules()
+    modules = spec.file.all_modules()  # A base spec may be in another folder.
+    sources = {module.source.path: module.source for module in modules}
     paths = {realpath(str(x.namespace.get("__file__"))): x.source.path for x in modules}
     path = paths[""] = paths[realpath(layout.file)]
 
@@ -165,7 +166,7 @@ def _describe(spec: LoadedSpec, layout: ProcessLayout) -> Process:
     )
     identifiers = "".join(
         ast.unparse(argument)
-        for node in of_type(walk(parse(spec.sources[path])), ast.FunctionDef)
+        for node in of_type(walk(parse(sources[path])), ast.FunctionDef)
         if node.lineno == layout.line
         for decorator in node.decorator_list
         if isinstance(decorator, ast.Call)

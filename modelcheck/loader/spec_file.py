@@ -262,6 +262,10 @@ class LoadedFile:
         """Return the spec's own module, followed by those in `imported`."""
         return self._own_module, *self.imported.values()
 
+    def all_modules(self) -> tuple[UserModule, ...]:
+        """Return `local_modules`, followed by the user's other modules, which it reads again."""
+        return *self.local_modules(), *filter(None, map(self.user_module, self.executed.external))
+
     def sources_by_path(self) -> dict[str, SourceFile]:
         """Return the source of each of `local_modules`."""
         return {module.source.path: module.source for module in self.local_modules()}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from textwrap import dedent, indent
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,7 +13,8 @@ from modelcheck.bounds import first_violation
 from modelcheck.cli.main import run
 from modelcheck.compiler import bound_checks
 from modelcheck.crosscheck.bounds import DeclaredBounds
-from modelcheck.runtime.description import TypeHint
+from modelcheck.engines.python.tier.system import HintedValues
+from modelcheck.runtime.description import ParameterDomain, TypeHint
 
 PRELUDE = """\
 from __future__ import annotations
@@ -359,11 +361,12 @@ def test_the_violation_in_an_optional_set_does_not_depend_on_its_order() -> None
         assert first_violation({*members}, hint, "x", str) == "a member of x is 0, outside ..<0"
 
 
-def test_an_infinite_bound_of_a_parameter_excludes_no_argument(write_spec) -> None:
+def test_an_infinite_bound_of_a_parameter_excludes_no_argument(capsys, write_spec) -> None:
     action = step("self.x = n", "n: Annotated[Small, Le(inf)]")
     claim = "@invariant\ndef small(self): return self.x < 3"
     write_spec("x: int = 0", action, claim, top="from math import inf")
     assert exit_code("check") == 12
+    assert "internal error" not in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("limit", "end"), [("lt=5 / 2", 2), ("gt=-0.5", 0)])
@@ -377,3 +380,31 @@ def test_a_fractional_bound_admits_the_nearest_argument(limit, end, write_spec) 
 def test_fractional_bounds_are_rounded_inwards() -> None:
     assert TypeHint(int, limits=(("ge", 0.5), ("le", 2.5))).integer_bounds == (1, 2)
     assert TypeHint(int, limits=(("ge", -2.5), ("le", -0.5))).integer_bounds == (-2, -1)
+
+
+def test_a_note_quotes_float_literals_in_full(capsys, write_spec) -> None:
+    write_spec("x: int = 0", step("self.x = int(n)", "n: Literal[0.5, 1.5]"))
+    assert exit_code("check") == 0
+    assert "`Literal[0.5, 1.5]`" in capsys.readouterr().err
+
+
+def test_the_violation_of_a_set_argument_is_the_same_in_any_order() -> None:
+    hint = TypeHint(set, arguments=(TypeHint(int, limits=(("lt", 0),)),))
+    values = HintedValues("x", "", ParameterDomain((), hint), Mock())
+    for members in ([0, 8], [8, 0]):  # They collide, so the set keeps their order.
+        assert "x is 0" in str(values.bound_violation({*members}))
+
+
+def test_a_process_from_another_folder_keeps_its_bounds(capsys, monkeypatch, tmp_path) -> None:
+    def write(folder: str, name: str, header: str, start: str, then: str) -> None:
+        (tmp_path / folder).mkdir()
+        process = f" @process\n def {folder}(self):\n  k: T = {start}\n  yield 'a'\n  {then}"
+        (tmp_path / folder / name).write_text(f"{PRELUDE}{header}\n{process}")
+
+    base = "T = Small\nclass Base(Spec):\n n: int = 0"
+    write("far", "far_base.py", base, "0", "k += 4; yield 'b'; self.n = k")
+    child = "from far_base import Base\nT = list[int]\nclass S(Base):"
+    write("near", "spec.py", child, "{1}", "self.n = len(k)")
+    monkeypatch.syspath_prepend(tmp_path / "far")
+    assert run(["check", "near/spec.py"]) == 75
+    assert "far.k is 4, outside 0..3" in capsys.readouterr().out

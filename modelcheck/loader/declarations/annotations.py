@@ -170,10 +170,9 @@ def is_typed_dict(cls: type) -> bool:
 
 def extended_typed_dicts(loaded: LoadedFile) -> list[type]:
     """Return the `TypedDict`s with a subclass, which only the source shows before Python 3.12."""
-    external = filter(None, map(loaded.user_module, loaded.executed.external))
     bases = (
         evaluate_annotation(ast.unparse(name), module.namespace)
-        for module in (*loaded.local_modules(), *external)
+        for module in loaded.all_modules()
         for node in of_type(walk(module.tree), ast.ClassDef)
         for base in node.bases
         for name in of_type([without_subscript(base)], ast.Name, ast.Attribute)

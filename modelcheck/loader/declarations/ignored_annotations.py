@@ -72,7 +72,7 @@ def _bounded_namesakes(file: LoadedFile, keys: frozenset[_AnnotationKey]) -> Ite
 
     A text applies to the processes of all modules, and each may have its own alias `Count`.
     """
-    for module in file.local_modules():
+    for module in file.all_modules():
         for annotation, _ in _annotation_uses(module):
             text = ast.unparse(annotation)
             matches = {text, text.strip("'")} & keys  # A frame takes `'Count'` for `Count`.

@@ -53,7 +53,7 @@ def format_annotation(annotation: object) -> str:
         return "[...]" if isinstance(annotation, list) else "(...)"
     if get_origin(annotation) is None and isinstance(annotation, type | FunctionType):
         return annotation.__name__
-    return re.sub(r"\b(?:\w+\.)+(?=\w)", "", str(annotation)).lstrip("~")
+    return re.sub(r"\b(?:(?!\d)\w+\.)+(?=\w)", "", str(annotation)).lstrip("~")
 
 
 def suggest_annotation(annotation: object) -> str:

@@ -23,6 +23,7 @@ from enum import Enum, Flag
 from functools import reduce
 from inspect import cleandoc
 from itertools import combinations
+from math import inf
 from types import FunctionType
 from typing import (
     Annotated,
@@ -264,6 +265,9 @@ class _TypeAnalyser:
         for name, bound in filter(None, limits):
             if name not in offsets:
                 continue
+            if bound in (inf, -inf):
+                annotation = f"Annotated[..., {name}={bound}]"
+                raise self._unsupported(annotation, "leave out the infinite bound")
             if not isinstance(bound, int | float) or bound != int(bound):
                 problem = "the bounds of a type must be integers"
                 raise LoweringError(typing_errors.InvalidBounds(problem, span=self.span))

@@ -24,7 +24,7 @@ from functools import cached_property, partial
 from math import lcm, prod
 from typing import NoReturn
 
-from modelcheck.bounds import BoundsChecker, is_within_bounds
+from modelcheck.bounds import first_violation, is_within_bounds
 from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, Transition
 from modelcheck.engines.python import transition_system
 from modelcheck.engines.python.choice_enumeration import (
@@ -284,7 +284,6 @@ class HintedValues(ParameterValues):
     def __init__(self, name: str, path: str, domain: ParameterDomain, runner: MethodRunner) -> None:
         self._name, self._path, self._domain, self._runner = name, path, domain, runner
         self._hint = hint = domain.hint
-        self._bounds = BoundsChecker(format_object, (), set())
         self.has_guard_domain = callable(domain.values)
         self.scalars = hint.cls if issubclass(hint.cls, Sort) else None
         if (bounds := hint.integer_bounds) is not None and hint.literals is None:
@@ -314,7 +313,7 @@ class HintedValues(ParameterValues):
     def bound_violation(self, value: PyObject, /) -> str | None:
         if self.has_guard_domain and self.scalars is None:
             return None
-        return next(self._bounds.violations(value, self._hint, f"the argument {self._name}"), None)
+        return first_violation(value, self._hint, f"the argument {self._name}", format_object)
 
     def select(self, members: Iterable[PyObject], /) -> Sequence[PyObject]:
         return self._runner.options.ordered(members, self._hint).objects
