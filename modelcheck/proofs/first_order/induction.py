@@ -219,6 +219,24 @@ class InductionProver:
             other.failures[name] = failure
         return other
 
+    def has_failed_query(self, name: str) -> bool:
+        """Return whether a claim failed at a query.  One refuted beforehand was never tried."""
+        return name in self.failures and name in self.failed_queries
+
+    def open_query(self, name: str) -> Query | None:
+        """Return the query at which a claim last failed, unless a later round has proved it."""
+        query = self.failed_queries.get(name)
+        return None if query is None or query in self.cores[name] else query
+
+    def invariants_dropped_before(self, name: str) -> set[str]:
+        """Return the invariants that were no longer assumed when the claim `name` failed."""
+        dropped = [*self.failures]  # in the order in which they failed
+        return self.conditions.invariants.keys() & dropped[: dropped.index(name)]
+
+    def directly_cited_by(self, name: str) -> set[str]:
+        """Return the hypotheses, other than the claim itself, that its discharged queries cite."""
+        return {lemma for core in self.cores[name].values() for lemma in core.names} - {name}
+
     def needed_assumptions(self, claims: Collection[str]) -> Mapping[str, Collection[str]]:
         """Return the assumptions of proved claims, less those that a cheap search does without."""
         self.effort = _EFFORTS[0]

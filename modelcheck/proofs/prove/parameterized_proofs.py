@@ -8,13 +8,12 @@
     run = prover.prove()            # `run.results["fifo_order"]` names the lemmas of its proof
     prover.prove_claims()           # the same for the report, with the failures explained
 
-Only methods run an induction, and its outcome is an `InductionRun`.  With temporal claims there are
-two runs: `prove_safety` has a share of the time, and `prove` goes on from its proofs.  A prover
-keeps both, so a second call costs nothing.  `dataclasses.replace` gives a prover without either.
+The outcome of an induction is an `InductionRun`.  A prover keeps up to two, so a second call of any
+of these methods repeats no induction:
 
-A certificate depends on the order in which symbols are declared: first those of
-`encoding.conditions`, then those of `extended`, and then those of explanations.  The prover's own
-members keep that order, but a caller must not encode anything with `rule` before `extended`.
+    prove_safety_in_share   the safety claims, in a share of the time
+    prove                   all claims; goes on from that run, which temporal claims always need
+    prove_safety            the first run if there is or will be one, and otherwise `prove`
 
 A *ranking* (`LivenessHints`) is the argument for progress on which temporal proofs rest.  *Side
 axioms* define the auxiliary symbols of an encoded step.  A loop that has no direct encoding is
@@ -25,7 +24,8 @@ Soundness needs three things besides the induction:
 1. The spec's code is the same at every size.  The encoding checks that, unless `is_trial`.
 2. The axioms and assumptions are not contradictory, or anything would follow.  `_run_checked`
    checks that, and nothing else may create an `InductionRun`.
-3. The conditions in `side_conditions/` hold.  The caller has to establish them.
+3. The encoding lacks no step of CPython.  Callers leave that to `EncodingLimits`, as
+   `tests/verdicts/test_bounds_in_proofs.py` checks for a proof, the gate and a recheck.
 
 Tests: `test_unbounded_proofs.py` and `test_handler_results.py` in `tests/unit/proofs`.
 """
@@ -53,9 +53,6 @@ from modelcheck.proofs.induction.k_induction import (
 )
 from modelcheck.proofs.liveness.ranking_search import RankingSearch
 from modelcheck.proofs.liveness.rule import ExtendedConditions, Rule
-from modelcheck.proofs.parametric.dropped_bounds import (
-    widened_parameters,
-)
 from modelcheck.proofs.prove.assumptions.assumption_witnesses import WitnessSearch
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.explanation.failures import FailureExplainer
@@ -140,10 +137,15 @@ class ParameterizedProver:
     liveness: LivenessHints | None = None
     """The temporal claims and their ranking, if these are known and need no search."""
     choices: EncodingChoices = field(default_factory=EncodingChoices)
+    """How to encode loops.  Any choice is sound."""
 
     def __post_init__(self) -> None:
         source = GeneralisedSpec(
-            self.spec, self.names, self.temporal_names, self.is_trial, self.choices.extends_claims
+            self.spec,
+            self.names,
+            self.temporal_names,
+            is_trial=self.is_trial,
+            extends_claims=self.choices.extends_claims,
         )
         self.encoding = SafetyEncoding(
             source, self.choices, self.refuted, self.deadline, self.for_certificate
@@ -152,6 +154,12 @@ class ParameterizedProver:
         """The outcome of `prove_safety_in_share`, once it has returned."""
         self._full_run: InductionRun | None = None
         """The outcome of `prove`, once it has returned."""
+
+    def new_prover_for(
+        self, spec: PreparedSpec, ranking: LivenessHints | None
+    ) -> ParameterizedProver:
+        """Return a prover with the same options, which has encoded and proved nothing yet."""
+        return replace(self, spec=spec, liveness=ranking)
 
     def with_split_loops(self) -> ParameterizedProver:
         """Return a new prover that splits all loops that have no direct encoding."""
@@ -166,36 +174,46 @@ class ParameterizedProver:
     def temporal_names(self) -> tuple[str, ...]:
         """The temporal claims to prove: by `liveness`, else `selected`, else `proves_liveness`."""
         names = [claim.name for claim in self.spec.loaded.module.temporal]
-        wanted = self.selected or (names if self.proves_liveness else ())
         if self.liveness:
             wanted = self.liveness.claims
+        elif self.selected:
+            wanted = self.selected
+        else:
+            wanted = names if self.proves_liveness else ()
         return tuple(name for name in names if name in wanted)
 
     @cached_property
     def rule(self) -> Rule:
-        """The encoder of the queries about temporal claims."""
-        original, relaxed = self.spec.loaded, self.encoding.source.relaxed.loaded
-        widened = widened_parameters(original, relaxed) if self.temporal_names else {}
-        return Rule(self.encoding.conditions.spec, self.encoding.form, original.module, widened)
+        """The encoder of temporal claims.  Nothing may be encoded with it before `extended`."""
+        widened = self.encoding.source.widened_parameters()
+        system = self.encoding.conditions.spec
+        return Rule(system, self.encoding.form, self.spec.loaded.module, widened)
 
     @cached_property
     def liveness_hints(self) -> LivenessHints | None:
         """The ranking for `temporal_names`, if any.  Unless it is given, z3 searches for it."""
-        if self.liveness or not self.temporal_names:
-            return self.liveness and self.liveness._replace(claims=self.temporal_names)
+        if self.liveness:
+            return self.liveness._replace(claims=self.temporal_names)
+        if not self.temporal_names:
+            return None
         return self.find_ranking(self.encoding.conditions.lemmas.keys() - self.refuted.keys())
 
     def find_ranking(self, citable: Collection[str]) -> LivenessHints:
         """Return a ranking that assumes only these invariants.  It lacks steps that may cycle."""
         # The search has its own encoding, so that a recheck, which skips it, has the same symbols.
-        scratch = replace(self.rule, system=self.encoding.source.encode(self.encoding.form))
+        scratch = replace(self.rule, system=self.encoding.new_system())
         safety = self.encoding.conditions
         lemmas = tuple(name for name in safety.lemmas if name in citable)
         return RankingSearch(scratch, safety, self.deadline).run(self.temporal_names, lemmas)
 
     @cached_property
     def extended(self) -> ExtendedConditions:
-        """All queries.  Those about temporal claims need `liveness_hints`, and so may take long."""
+        """All queries.  Those about temporal claims need `liveness_hints`, and so may take long.
+
+        A recheck compares their text, so symbols must be declared in one order: safety, temporal
+        claims, explanations.  Each of those takes the one before as an argument.  Another order
+        makes a recheck reject the certificate, as in `tests/golden/test_released_proofs.py`.
+        """
         with reporting_encoding_errors(self.spec):
             hints = self.liveness_hints
             safety = self.encoding.conditions
@@ -205,6 +223,11 @@ class ParameterizedProver:
     def conditions(self) -> VerificationConditions:
         """The queries of `extended`."""
         return self.extended.conditions
+
+    def claims_that_no_lemma_helps(self) -> set[str]:
+        """Return the claims that have no encoding, or are known to be false in it."""
+        unencoded_safety, unencoded_temporal = self.conditions.left_out, self.extended.unsupported
+        return {*unencoded_safety, *unencoded_temporal, *self.encoding.unprovable}
 
     # --- The induction
 
@@ -232,8 +255,9 @@ class ParameterizedProver:
     def confirm(self, trial_results: _Results) -> InductionRun:
         """Make the checks of `prove`, but take the results from a trial on this very spec.
 
-        This prover must not be `is_trial` itself.  The results are trusted, and the run is not
-        stored, so `prove` and `prove_claims` would start afresh.
+        Requires: this prover is not `is_trial`.  The only caller, `TrialProof`, is held to that by
+        `test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes`.  The trial has solved the
+        queries, so they are not solved again.  The run is not kept for `prove`.
         """
         return self._run_checked(self.extended, self.deadline, lambda _: trial_results)
 
@@ -362,7 +386,7 @@ class ParameterizedProver:
         self, run: InductionRun, add_note: Callable[[str], None]
     ) -> FailureExplainer:
         """Return what turns a failure in `run`, the outcome of `prove`, into a counterexample."""
-        quotas = self.encoding.source.unbounded.arbitrary.quotas
+        quotas = self.encoding.source.quotas
         hints = self.liveness_hints or LivenessHints()
         return FailureExplainer(
             self.spec, self.names, self.rule, run.induction, quotas, add_note, hints

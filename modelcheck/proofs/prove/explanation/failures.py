@@ -31,7 +31,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from itertools import takewhile
 from typing import TypeAlias
 
 from modelcheck.ir.graph_search import depth_first
@@ -58,6 +57,9 @@ from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 
 _Explanation: TypeAlias = Refuted | InductionFailure | Unknown
+"""What the user sees: a trace from an initial state, a step from any state, or only a message."""
+_SolverFailure: TypeAlias = NotInductive | Unknown
+"""Why Houdini dropped a claim: the sizes of a model, without a trace, or that z3 gave up."""
 
 
 @frozen
@@ -74,17 +76,12 @@ class FailureExplainer:
     spec: PreparedSpec
     names: tuple[str, ...]
     rule: Rule
-    """The encoder of temporal claims.  It also has the proof form, with or without any."""
+    """The encoder of temporal claims.  It is only passed on, to `diagnosis` and the tracer."""
     induction: FirstOrderProver
     """The prover for all sizes, after its run.  It is only read, since `retry` works on a copy.
 
-    A claim is proved by several *queries*, such as one for each action.  By the name of a claim,
-
-    - `failures` has why it was dropped: `NotInductive` with the sizes of a model, or `Unknown`;
-    - `failed_queries` has the query at which that happened, unless the claim was never tried;
-    - `cores` has its proved queries, each with the `names` of the lemmas that it cites;
-    - `conditions.invariants` has it if others may assume it, and `conditions.left_out` if it has
-      no encoding.
+    A claim is proved by several *queries*, such as one for each action.  For a dropped claim,
+    `failures` has its `_SolverFailure`, and `failed_queries` the query at which that happened.
     """
     quotas: Collection[str]
     """The parameters with an integer for each element of a sort, which the proof leaves open."""
@@ -95,26 +92,29 @@ class FailureExplainer:
 
     def __post_init__(self) -> None:
         self.deadline = self.induction.deadline
-        integers = {*self.names}.difference(self.induction.conditions.spec.signature.open_sorts)
+        self._conditions = self.induction.conditions
+        symbolic_sorts = self._conditions.spec.signature.open_sorts
+        integers = {*self.names}.difference(symbolic_sorts)
         self._refuter = Refuter(self.spec, integers, self.quotas, self.deadline, self.add_note)
         self._false_claims: set[str] = set()
-        """The lemmas that an explanation does not assume.  This only grows."""
+        """The lemmas that an explanation does not assume.  This only grows, so the order of the
+        calls can decide which failure is shown, but each is a real one."""
         self._diagnose_once = cache(self._diagnose)
         """Several claims may wait for one lemma, and a diagnosis takes seconds.  If a lemma turns
         out false, only a `_Waiting` for it is outdated, so `_explain_waiting` tries again."""
 
-    def explain(self, goal: Goal, result: NotInductive | Unknown) -> _Explanation:
+    def explain(self, goal: Goal, result: _SolverFailure) -> _Explanation:
         """Return a counterexample, a counterexample to induction, or why there is neither."""
         stopped = self.induction.stopped or self.deadline.stopped
         if stopped is not None:  # an explanation would need more searches
             unknown = result if isinstance(result, Unknown) else Unknown(stopped, "")
             return self._with_open_question(goal.name, unknown)
-        if isinstance(result, Unknown) and not self._has_failed_query(goal.name):
+        if isinstance(result, Unknown) and not self.induction.has_failed_query(goal.name):
             return result
         proof = self._diagnose_once(goal.name)
         if isinstance(proof, _Waiting):
             proof = self._explain_waiting(goal.name, proof)
-        assumptions = self.induction.conditions.assumptions
+        assumptions = self._conditions.assumptions
         # An assumption may be compiled with an unrolled loop or a finite table.  Beyond those it
         # counts as true, so the proof may have failed at a size that the user has excluded.
         limited = [name for name in assumptions if has_limit(self.spec, name)]
@@ -156,16 +156,12 @@ class FailureExplainer:
             self.spec.loaded.module,
             self.names,
             self.quotas,
-            self.induction.conditions,
+            self._conditions,
             self.rule,
             self.hints.claims,
             frozenset(self._false_claims),
             self.deadline,
         )
-
-    def _has_failed_query(self, name: str) -> bool:
-        """Return whether a claim failed at a query.  One refuted beforehand was never tried."""
-        return name in self.induction.failures and name in self.induction.failed_queries
 
     def _find_false_claims(self) -> set[str]:
         """Return the failed claims that were not even tried, or that a search refutes."""
@@ -173,7 +169,7 @@ class FailureExplainer:
         return {
             name
             for name in failed
-            if not self._has_failed_query(name) or self._refute_at_own_sizes(name)
+            if not self.induction.has_failed_query(name) or self._refute_at_own_sizes(name)
         }
 
     def _diagnose(self, name: str) -> _Explanation | _Waiting:
@@ -181,43 +177,55 @@ class FailureExplainer:
         if refuted := self._refute_at_own_sizes(name):
             return refuted
         self._false_claims |= self._find_false_claims()  # Only the first call has to search.
-        prover, failures = self.induction, self.induction.failures
-        # `failures` is in the order in which Houdini dropped the claims.  The later ones were still
-        # assumed when this one failed, so only an earlier one can make a second try worthwhile.
-        earlier = takewhile(lambda other: other != name, failures)
-        dropped_before = {*earlier} & prover.conditions.invariants.keys()
-        if dropped_before - self._false_claims:
-            prover = prover.retry(name, self._false_claims)
+        prover = self.induction
+        # A second try is worthwhile only with a lemma that the first one lacked.
+        if prover.invariants_dropped_before(name) - self._false_claims:
+            prover = prover.retry(name, excluded=self._false_claims)
             if name not in prover.failures:
-                cited = {lemma for core in prover.cores[name].values() for lemma in core.names}
-                cited.discard(name)
-                return _Waiting(tuple(lemma for lemma in failures if lemma in cited))
+                cited = prover.directly_cited_by(name)
+                return _Waiting(tuple(lemma for lemma in self.induction.failures if lemma in cited))
         return self._explain_query(name, prover.failed_queries[name], prover.failures[name])
 
-    def _explain_query(
-        self, name: str, query: Query, result: NotInductive | Unknown
-    ) -> _Explanation:
+    def _explain_query(self, name: str, query: Query, result: _SolverFailure) -> _Explanation:
         """Explain the query at which a claim fails even with all lemmas."""
-        known = result if isinstance(result, NotInductive) else NotInductive({})
+        failure = self._find_small_failure(name, query, result)
+        if failure and (explanation := self._explain_with_trace(name, query, failure)):
+            return explanation
+        return self._explain_without_trace(name, query, result)
+
+    def _find_small_failure(
+        self, name: str, query: Query, result: _SolverFailure
+    ) -> InductionFailure | None:
+        """Return a model of `query` as states of the spec, if there is one with small sorts."""
+        known = result if isinstance(result, NotInductive) else NotInductive(sizes={})
         # If a temporal claim may never end, a step that passes a message on is the best example.
         cases = *diagnosis.forwarding_queries(self.rule, query), query
         tracer = self.tracer()
         models = (tracer.find_model(case, known.sizes, name, known.expansion) for case in cases)
-        failure = next(filter(None, models), None)
-        # Only the query of a temporal claim has a `meaning`.
-        meaning = diagnosis.describe_failure(self.rule, self.hints, name, query)
+        return next(filter(None, models), None)
+
+    def _explain_with_trace(
+        self, name: str, query: Query, failure: InductionFailure
+    ) -> _Explanation | None:
+        """Explain by `failure`; return `None` if it is an initial state of a temporal claim."""
+        if refuted := self._refuter.refute(name, failure.values):
+            return refuted
+        meaning = self._temporal_meaning(name, query)
+        if query.has_pre_state:
+            remarks = (*failure.remarks, *self._describe_unassumed())
+            return replace(failure, meaning=meaning, remarks=remarks)
+        # A query without a pre-state is about an initial state.
+        return None if meaning else self._refuter.refute_initially(name, failure)
+
+    def _explain_without_trace(
+        self, name: str, query: Query, result: _SolverFailure
+    ) -> Refuted | Unknown:
+        """Describe the query in words, unless a search at the solver's sizes refutes the claim."""
         unassumed = tuple(self._describe_unassumed()) if query.has_pre_state else ()
-        if failure:
-            if refuted := self._refuter.refute(name, failure.values):
-                return refuted
-            if query.has_pre_state:
-                return replace(failure, meaning=meaning, remarks=(*failure.remarks, *unassumed))
-            if not meaning:  # A query without a pre-state is about an initial state.
-                return self._refuter.refute_initially(name, failure)
         if isinstance(result, Unknown):
             undecided = self._describe_undecided(name, query, result)
             return replace(result, message="; ".join((undecided, *unassumed)))
-        if meaning:
+        if meaning := self._temporal_meaning(name, query):
             return Unknown(Reason.UNKNOWN, "; ".join((meaning, *unassumed)))
         constants = {key: value for key, value in result.constants.items() if key in self.names}
         values = {**result.sizes, **constants}
@@ -225,11 +233,13 @@ class FailureExplainer:
         message = "; ".join((f"not inductive {where}, at `{query.name}`", *unassumed))
         return self._refuter.refute(name, values) or Unknown(Reason.UNKNOWN, message)
 
+    def _temporal_meaning(self, name: str, query: Query) -> str:
+        """Return what a failed query means for a temporal claim, or "" for any other claim."""
+        return diagnosis.describe_failure(self.rule, self.hints, name, query)
+
     def _with_open_question(self, name: str, unknown: Unknown) -> Unknown:
         """Name the query at which a claim was stuck before a limit, if it was."""
-        query = self.induction.failed_queries.get(name)
-        # `failed_queries` keeps a query that a later round has proved, which then has a core.
-        if query is None or query in self.induction.cores[name]:
+        if (query := self.induction.open_query(name)) is None:
             return unknown
         question = diagnosis.describe_question(self.rule, self.hints, name, query)
         return replace(unknown, message=f"stopped before settling {question}")
@@ -243,16 +253,17 @@ class FailureExplainer:
         )
         if query.name == DERIVATION:  # It asks whether the lemmas imply the claim in one state.
             return f"{text}. {diagnosis.resting_advice(self.rule)}"
-        meaning = diagnosis.describe_failure(self.rule, self.hints, name, query)
+        meaning = self._temporal_meaning(name, query)
         return "; ".join(filter(None, (meaning, text, unknown.message)))
 
     def _describe_unassumed(self) -> Iterator[str]:
         """Yield a remark for each invariant that the pre-state of a failed query may violate."""
-        for claim in self.induction.conditions.spec.normal.claims:
+        for claim in self._conditions.spec.normal.claims:
             if not claim.kind.is_state_invariant:
                 continue
             name = claim.name
-            if name in self.induction.conditions.left_out or name in self._false_claims:
+            lacks_encoding = name in self._conditions.left_out
+            if lacks_encoding or name in self._false_claims:
                 yield f"`{name}` is not assumed: `--property {name}` says why"
             elif sets := [each.name for each in claim.parameters if isinstance(each.type, SetType)]:
                 yield (

@@ -36,7 +36,9 @@ form leaves out what simpler candidates explain.
 Nothing here is trusted, or has to preserve meaning: the candidates that a claim needs are proved.
 To add a form, call `_add` from a method that `_Implications.add_all` runs, and give it a summary.
 
-Tests: `tests/unit/proofs/test_guard_lemmas.py`.
+Tests: `tests/unit/proofs/test_guard_lemmas.py` lists lemmas that pruning must keep, in
+`test_the_attributes_of_nodes_are_related_to_messages_and_thresholds` and
+`test_facts_are_related_through_origins_and_the_order_of_nodes`.
 """
 
 from __future__ import annotations
@@ -44,7 +46,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import chain, combinations, combinations_with_replacement, permutations, product
+from itertools import (
+    chain,
+    combinations,
+    combinations_with_replacement,
+    permutations,
+    product,
+    starmap,
+)
 from operator import attrgetter
 from typing import Final, NamedTuple, cast
 
@@ -72,8 +81,14 @@ _SUMMARIES: Final = {
     "{}_has_one_vote": "A correct node has one value in `{}`, whoever hears it.",
 }
 """The docstring of a lemma, by the pattern of its name."""
-_VOTE_COLUMNS: Final = 3
-"""The voter, the recipient and the value."""
+
+
+class _Vote(NamedTuple):
+    """The roles of three variables of a fact, as of `q`, `p` and `v` in `Echo(q, p, v) in net`."""
+
+    voter: ex.Local
+    recipient: ex.Local
+    value: ex.Local
 
 
 class _Link(NamedTuple):
@@ -125,7 +140,7 @@ def _as_stored(nodes: Mapping[ty.Type, Expr], expr: Expr) -> Expr:
         case ex.Attribute(record):
             return replace(expr, operand=nodes.get(record.type, record))
         case _:
-            return existentials.before_insertion(expr)
+            return existentials.before_insertion(expr)  # `heard | {q}` becomes `heard`.
 
 
 @frozen(eq=False)
@@ -133,6 +148,7 @@ class Collector:
     """Adds to `found` the clauses that hold in `samples`.  Nothing else here changes any state."""
 
     samples: SampleFilter
+    """Says whether an implication `holds` in all sampled states, or a premise `occurs` in one."""
     found: cl.Candidates
     faults: Sequence[Expr] = ()
     """The possible exemptions: `p in field`, or its negation, for each set of nodes."""
@@ -177,9 +193,11 @@ def add_limits(normal: NormalModule, collector: Collector) -> None:
     `node_lemmas` calls this first, and takes all that the collector then has for the limits.
     Raises: `CancelledError`.
     """
-    for limit in _conditions(existentials.bounds(normal, ())):
+    # `bounds` guesses limits on the sizes of sets, from `@init` and the guards.
+    for limit in _conditions(existentials.bounds(normal, predicates=())):
         # Any other count, such as `len(decisions) <= 1`, would only repeat a claim.
-        if {*map(vocabulary.counted_sort, walk(limit))}.intersection(node_sorts(normal)):
+        counted_sorts = {*map(vocabulary.counted_sort, walk(limit))}
+        if counted_sorts.intersection(node_sorts(normal)):
             collector.add("{}_is_limited", premises=(), conclusion=limit)
 
 
@@ -190,16 +208,20 @@ def add_facts(normal: NormalModule, thresholds: Iterable[Template], collector: C
 
 
 def _add_constant_facts(normal: NormalModule, collector: Collector) -> list[Expr]:
-    """Add the facts that are true in every sample, and return those that they do not explain."""
+    """Add the facts that are true in every sample, and return those that they do not explain.
+
+    `stored_templates` tests each part of the state: a flag as it is, a collection by `x in part`,
+    and an enum, sort or union by `part == x`.  So a fact that is a `Compare` is an equality.
+    """
     add_if_constant = partial(collector.add, "{}_is_well_formed", ())
     others: list[Expr] = []
     for fact in _conditions(vocabulary.stored_templates(normal)):
         if add_if_constant(fact):
             continue
         match fact:
-            case ex.Compare(_, ex.Attribute(ex.Lookup(_, key)) as name):
+            case ex.Compare(left=ex.Attribute(operand=ex.Lookup(key=node)) as attribute):
                 # `nodes[p].me == q` says nothing more, given `nodes[p].me == p`.
-                if not add_if_constant(cl.equal(name, key)):
+                if not add_if_constant(cl.equal(attribute, node)):
                     others.append(fact)
             case _:
                 others.append(fact)
@@ -207,20 +229,20 @@ def _add_constant_facts(normal: NormalModule, collector: Collector) -> list[Expr
 
 
 def _classify(normal: NormalModule, tests: Iterable[Expr]) -> _Facts:
-    """Sort the tests that some sample violates by their use in the templates."""
+    """Sort the tests that `_add_constant_facts` returns by their use in the templates."""
     facts, sorts = _Facts(varying=[], faults=[], partial_dicts=set()), node_sorts(normal)
     for test in tests:
         match test:
-            case ex.And((_, ex.Compare(_, ex.Narrow(_, ty.SortType())))):
+            case ex.And(operands=(_, ex.Compare(left=ex.Narrow(type=ty.SortType())))):
                 pass  # `leader is not None and leader == p` repeats the fact `leader == p`.
-            case ex.Compare(_, _, ex.Literal(None)):
+            case ex.Compare(right=ex.Literal(value=None)):
                 # The test is `x is None`, but what stays true is that `x` has a value.
                 facts.varying.append(negation(test))
-            case ex.Membership(_, table) if isinstance(table.type, ty.MapType):
-                facts.partial_dicts.add(vocabulary.dict_shape(table))
+            case ex.Membership(container=table) if isinstance(table.type, ty.MapType):
+                facts.partial_dicts.add(vocabulary.dict_shape(table))  # such as "nodes[].heard"
                 facts.varying.append(test)
             # Any field that holds nodes may be the faulty ones.  The samples decide if that helps.
-            case ex.Membership(element, ex.FieldRead(field)) if element.type in sorts:
+            case ex.Membership(element=node, container=ex.FieldRead(field)) if node.type in sorts:
                 facts.faults.append(negation(test) if _starts_full(normal, field) else test)
             case _:
                 facts.varying.append(test)
@@ -251,9 +273,10 @@ class _Implications:
             if not sort.symmetric
             for relation in (ex.Relation.LT, ex.Relation.LE)
         ]
-        self._constants = vocabulary.named_elements(normal)
+        self._constants = vocabulary.named_elements(normal)  # such as `LEADER = one(Node)`
 
     def add_all(self, classified: _Facts, thresholds: Iterable[Template]) -> None:
+        # `guard` turns `src[m] == p` into `m in src and src[m] == p`, if `src` may lack a key.
         guard = partial(vocabulary.guard_lookups, partial=classified.partial_dicts)
         facts = [*map(guard, classified.varying)]
         counts = [*map(guard, _conditions(thresholds))]
@@ -298,7 +321,7 @@ class _Implications:
                     continue
                 named = _instances([body], (*values, *nodes))
                 if not any(self._samples.holds((premise,), simpler) for simpler in named):
-                    exists = cl.satisfiable((cl.loop(witness), body))
+                    exists = cl.satisfiable((cl.loop(witness), body))  # `any(body for witness ...)`
                     self._add("{}_has_witness", (premise,), exists)
 
     def _add_earlier_nodes(self, fact: Expr) -> None:
@@ -315,27 +338,32 @@ class _Implications:
         """Add in which facts one variable determines a node, and what follows about that node."""
         for fact in facts:
             for node in self._nodes_in(fact):
-                keys = [local for local in _variables(fact) if local != node]
-                target = replace(node, name="linked")
-                linked = rename(fact, {node.name: target.name})
-                is_unique = cl.equal(node, target)
-                if len(keys) == 1 and self._add("{}_is_unique", (fact, linked), is_unique):
-                    self._add_linked_consequences(_Link(linked, keys[0], target), facts)
-
-    def _add_linked_consequences(self, link: _Link, facts: Sequence[Expr]) -> None:
-        """Add what each fact implies about the node to which one of its elements is linked."""
-        for fact in facts:
-            elements = _variables(fact)
-            for key in (element for element in elements if element.type == link.key.type):
-                premises = fact, rename(link.fact, {link.key.name: key.name})
-                # If the fact names the linked node already, its own consequences say it all.
-                if any(self._samples.holds(premises, cl.equal(x, link.target)) for x in elements):
+                keys = _variables(fact)
+                keys.remove(node)
+                if len(keys) != 1:
                     continue
-                for conclusion in _instances((*facts, *self._orders), (*elements, link.target)):
-                    if link.target in _variables(conclusion) and not any(
-                        self._samples.holds((premise,), conclusion) for premise in premises
-                    ):
-                        self._add("{}_entails", premises, conclusion)
+                target = replace(node, name="linked")
+                link = _Link(rename(fact, {node.name: target.name}), key=keys[0], target=target)
+                is_unique = self._add("{}_is_unique", (fact, link.fact), cl.equal(node, target))
+                if is_unique:
+                    for premise in facts:
+                        self._add_through_link(premise, link, facts)
+
+    def _add_through_link(self, fact: Expr, link: _Link, facts: Sequence[Expr]) -> None:
+        """Add what `fact` implies about the node to which one of its elements is linked."""
+        elements, holds = _variables(fact), self._samples.holds
+        for key in elements:
+            if key.type != link.key.type:
+                continue
+            premises = fact, rename(link.fact, {link.key.name: key.name})
+            if any(holds(premises, cl.equal(element, link.target)) for element in elements):
+                continue  # The fact names the linked node, so its own consequences say it all.
+            for conclusion in _instances((*facts, *self._orders), (*elements, link.target)):
+                if link.target not in _variables(conclusion):
+                    continue
+                one_premise_suffices = any(holds((premise,), conclusion) for premise in premises)
+                if not one_premise_suffices:
+                    self._add("{}_entails", premises, conclusion)
 
     def _add_no_loss(self, message: Expr, facts: Sequence[Expr]) -> None:
         """Add that what `message` implies of its sender implies the message, or its receipt.
@@ -351,20 +379,28 @@ class _Implications:
 
     def _add_single_vote(self, first: Expr, second: Expr) -> None:
         """Try each way to read two facts, with distinct variables, as votes of one node."""
-        readings = product(
-            permutations(_variables(first), _VOTE_COLUMNS),
-            permutations(_variables(second), _VOTE_COLUMNS),
-        )
-        for (voter, recipient, value), (same_voter, _, other_value) in readings:
-            if voter.type == recipient.type == same_voter.type != value.type == other_value.type:
-                agree = cl.equal(value, other_value)
-                exemptions = _instances(self._faults, (voter, same_voter))
-                if self._samples.holds((first, second), disjunction((agree, *exemptions))):
-                    continue  # All correct nodes have this value, which a consequence explains.
-                premises = first, rename(second, {same_voter.name: voter.name})
-                # Quorums intersect in a correct node, so the exemption loses nothing.
-                options = agree, *_instances(self._faults, (voter,))
-                self._add("{}_has_one_vote", premises, disjunction(options))
+        for vote, other in product(_readings_as_vote(first), _readings_as_vote(second)):
+            if not _are_comparable(vote, other):
+                continue
+            agree = cl.equal(vote.value, other.value)
+            either_is_faulty = _instances(self._faults, (vote.voter, other.voter))
+            if self._samples.holds((first, second), disjunction((agree, *either_is_faulty))):
+                continue  # All correct nodes have this value, which a consequence explains.
+            by_same_voter = rename(second, {other.voter.name: vote.voter.name})
+            # Quorums intersect in a correct node, so the exemption loses nothing.
+            voter_is_faulty = _instances(self._faults, (vote.voter,))
+            conclusion = disjunction((agree, *voter_is_faulty))
+            self._add("{}_has_one_vote", (first, by_same_voter), conclusion)
+
+
+def _readings_as_vote(fact: Expr) -> Iterator[_Vote]:
+    return starmap(_Vote, permutations(_variables(fact), len(_Vote._fields)))
+
+
+def _are_comparable(vote: _Vote, other: _Vote) -> bool:
+    """Return whether the voters and the first recipient have one type, and the values another."""
+    has_one_node_type = vote.voter.type == vote.recipient.type == other.voter.type
+    return has_one_node_type and vote.value.type == other.value.type != vote.voter.type
 
 
 def _field(condition: Expr) -> str:

@@ -10,17 +10,12 @@ there are three stages:
 3. Let `TrialProof` paste the lemmas that the trial needed into the spec, and prove that spec.  If
    the trial has proved a claim from 3 of its 40 candidates, the user sees those 3.
 
-Each stage extends an `Attempt`, an immutable record of findings that `verdicts` makes a result of:
+Each stage extends an `Attempt`, an immutable record of findings that `verdicts` makes a result of.
 
-    stage   adds                                              must end by
-    1       `violations` at the declared size                 `task.proof_deadline`
-    2       `proofs` that refute at other sizes, a `note`     three quarters of the time until then
-    3       the final `lemmas`, and their side conditions     `task.proof_deadline`
-    end     the other `proofs`, and the `certificate`         `task.deadline`, a few seconds later
-
-A limit can end any stage by an exception.  So each stage *records* in the task what it has decided
-before the next starts, and an open claim gets the latest recorded verdict.  `record_proofs` records
-a copy, so the attempt that the stages pass on has no proved claim until the end.
+A limit can end any stage by an exception.  So each stage also *records* in the task what it has
+decided, and a claim that the limit leaves open gets the latest recorded verdict.  Records are read
+nowhere here, and each is judged alone: a missing one can lose a verdict, but not make a false one.
+`test_a_proof_stopped_in_any_phase_keeps_its_verdicts` tests this.
 
 Throughout, `plain` is the prover of the spec as the user wrote it, without inferred lemmas.  A
 prover keeps the runs of `prove_safety` and `prove`, so a second call of either costs nothing.
@@ -36,7 +31,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
-from modelcheck.limits import stop_reason
+from modelcheck.limits import Deadline, stop_reason
 from modelcheck.proofs import budgets
 from modelcheck.proofs.first_order.certificate_obligations import proof_outline
 from modelcheck.proofs.induction.k_induction import (
@@ -82,7 +77,8 @@ class _SearchOutcome(NamedTuple):
     """What stages 1 and 2 have found."""
 
     attempt: Attempt
-    """The refuted claims, and the lemmas to report if stage 3 is cancelled."""
+    """Has no proved claim.  Its `violations` refute claims at the declared size, and its `proofs`
+    at other sizes.  Its `lemmas` are reported if stage 3 is cancelled."""
     best: Trial
     untried: tuple[InferredLemma, ...] = ()
     """The candidates of a trial that ran out of time, if claims are still open."""
@@ -95,43 +91,63 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
     """
     request = task.request
     attempt = Attempt(violations=task.find_violated_lemmas())
-    prover = ParameterizedProver(
+    initial = ParameterizedProver(
         task.spec,
         request.for_all,
-        task.proof_deadline,
-        request.wants_certificate,
+        task.proof_deadline,  # This leaves a few seconds of `task.deadline` for the report.
+        for_certificate=request.wants_certificate,
         refuted=task.refuted,
         selected=request.properties,
         proves_liveness=request.liveness,
     )
-    omitted: set[str] = set()  # refuted claims and inferred lemmas, which need no explanation
+    # If a limit ends the block, the handler reports `attempt` and `untried` as they are then.
     untried: tuple[InferredLemma, ...] = ()
     try:
         with translate_z3_errors(task.deadline.is_out_of_memory):
-            task.report("trying the spec's own lemmas" if request.find else "proving the claims")
-            record = partial(record_proofs, task, attempt=attempt)
-            prover = choose_loop_form(prover, record, seeks_lemmas=request.find)
-            record_proofs(task, prover.prove_safety(), attempt)
-            if request.find and prover.stopped is not Reason.INTERRUPTED:
-                attempt, trial, untried = _find_best_trial(task, prover, attempt)
+            plain = _try_own_lemmas(task, initial, attempt)
+            if request.find and plain.stopped is not Reason.INTERRUPTED:
+                attempt, best, untried = _find_best_trial(task, plain, attempt)
                 if attempt.is_abandoned:
                     return attempt
-                attempt, prover = TrialProof(task, prover, trial).adopt(attempt)
-                omitted = {*attempt.violations, *(lemma.name for lemma in attempt.lemmas)}
-                omitted |= {goal.name for goal, _ in attempt.proofs}
+                attempt, final = TrialProof(task, plain, best).adopt(attempt)
+                omitted = _refuted_or_inferred(attempt)
             else:
-                record_proofs(task, prover.prove(), attempt)
+                record_proofs(task, plain.prove(), attempt)
+                final, omitted = plain, set[str]()
             task.report("explaining the results")
-            proofs, needs = prover.prove_claims(omitted, task.notes.append)
+            proofs, needs = final.prove_claims(omitted, task.notes.append)
     except CANCELLATIONS as error:
         return _with_candidates(task, attempt, untried).abandon(stop_reason(error))
-    run = prover.prove()
-    attempt = replace(with_evidence(run, attempt), proofs=(*attempt.proofs, *proofs), needs=needs)
-    task.record(attempt)
-    attempt = _with_certificate(task, prover, attempt)
-    if attempt.stopped is None:
-        attempt = _without_unneeded_lemmas(task, attempt)
-    return _with_candidates(task, attempt, untried)
+    explained = replace(attempt, proofs=(*attempt.proofs, *proofs), needs=needs)
+    return _with_candidates(task, _finish(task, final, explained), untried)
+
+
+def _try_own_lemmas(
+    task: ProofTask, prover: ParameterizedProver, attempt: Attempt
+) -> ParameterizedProver:
+    """Start stage 1: record the proofs of safety, and return the prover that has made them."""
+    task.report("trying the spec's own lemmas" if task.request.find else "proving the claims")
+    record = partial(record_proofs, task, attempt=attempt)
+    plain = choose_loop_form(prover, record, seeks_lemmas=task.request.find)
+    record(plain.prove_safety())
+    return plain
+
+
+def _refuted_or_inferred(attempt: Attempt) -> set[str]:
+    """Return the claims and lemmas that need no explanation after stage 3."""
+    refuted_at_other_sizes = (goal.name for goal, _ in attempt.proofs)
+    inferred = (lemma.name for lemma in attempt.lemmas)
+    return {*attempt.violations, *refuted_at_other_sizes, *inferred}
+
+
+def _finish(task: ProofTask, final: ParameterizedProver, explained: Attempt) -> Attempt:
+    """Add the formulas for the cross-check, and the certificate."""
+    complete = with_evidence(final.prove(), explained)
+    task.record(complete)
+    certified = _with_certificate(task, final, complete)
+    if certified.stopped is not None:
+        return certified
+    return _without_unneeded_lemmas(task, certified)
 
 
 def _with_certificate(task: ProofTask, prover: ParameterizedProver, attempt: Attempt) -> Attempt:
@@ -176,6 +192,7 @@ def _without_unneeded_lemmas(task: ProofTask, attempt: Attempt) -> Attempt:
     if not task.request.find and not all(map(_lacks_encoding, undecided.values())):
         return attempt
     proofs = [(goal, proof) for goal, proof in attempt.proofs if is_decided(proof)]
+    # This replaces any note of stage 2, which is about claims that are no longer open.
     note = f"not proved, and not needed: {quote_names(undecided)}"
     return replace(attempt, proofs=proofs, note=note)
 
@@ -188,8 +205,7 @@ def _find_best_trial(
     task: ProofTask, plain: ParameterizedProver, attempt: Attempt
 ) -> _SearchOutcome:
     """Finish stage 1, and run stage 2 if it leaves claims open."""
-    hopeless = {*plain.conditions.left_out, *plain.encoding.unprovable}  # no lemma helps these
-    hopeless.update(plain.extended.unsupported)
+    hopeless = plain.claims_that_no_lemma_helps()
     claims = tuple(name for name in task.selected_names if name not in hopeless)
     trial = Trial(claims, lemmas=(), results=plain.prove_safety().results)
     if {*trial.open_claims} <= {*plain.temporal_names}:  # safety is settled
@@ -206,16 +222,21 @@ def _find_best_trial(
     return _search_for_lemmas(task, plain, attempt, trial)
 
 
+def _search_deadline(task: ProofTask, open_claim_count: int) -> Deadline:
+    """Return the end of stage 2: a share of `--time` that leaves some for stage 3, or a budget."""
+    deadline = time_share(task.proof_deadline, 1 - 1 / TIME_SHARE_DIVISOR)
+    if deadline.can_expire:
+        return deadline
+    return deadline.with_processor_budget(budgets.LEMMAS_PER_CLAIM_S * open_claim_count)
+
+
 def _search_for_lemmas(
     task: ProofTask, plain: ParameterizedProver, attempt: Attempt, trial: Trial
 ) -> _SearchOutcome:
     """Run stage 2, to improve on `trial`.  Any limit but that on time abandons the attempt."""
-    # The rest of the time is for the final proof.
-    deadline = time_share(task.proof_deadline, 1 - 1 / TIME_SHARE_DIVISOR)
-    if not deadline.can_expire:
-        budget_s = budgets.LEMMAS_PER_CLAIM_S * len(trial.open_claims)
-        deadline = deadline.with_processor_budget(budget_s)
+    deadline = _search_deadline(task, len(trial.open_claims))
     refuted: dict[str, Refuted] = {}  # The search adds the claims that fail at a sampled size.
+    # The search submits candidates to `trials`, whose `best` outlasts an exception.
     trials = LemmaTrials(
         task.spec,
         plain.names,
@@ -239,12 +260,13 @@ def _search_for_lemmas(
             return _SearchOutcome(attempt.abandon(reason), trials.best)
         is_out_of_time = True  # the search may stop before its deadline, to try what it has found
     finally:
-        # The report needs only a goal's name, so the formula is a placeholder.
-        proofs = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
-        task.record(Attempt(proofs))
+        # However the search ends, keep its refutations and its proofs.  The report needs only a
+        # goal's name, so the formula is a placeholder.
+        refutations = [(Goal(name, formula=True), proof) for name, proof in refuted.items()]
+        task.record(Attempt(proofs=refutations))
         TrialProof(task, plain, trials.best).record()
     task.report("checking the final proof")
-    attempt = replace(attempt, proofs=proofs, lemmas=trials.best.inductive)
+    attempt = replace(attempt, proofs=refutations, lemmas=trials.best.inductive)
     if not trials.best.open_claims:
         return _SearchOutcome(attempt, trials.best)
     if not is_out_of_time:

@@ -6,12 +6,12 @@ axioms are consistent.  So a trial alone proves nothing.  There are two ways to 
 
 - `adopt` pastes lemmas into the spec, and proves that spec from scratch.  If the trial has proved a
   claim from 3 of its 40 candidates, the user sees those 3, and the certificate carries them.
-- `record` keeps the trial in case a limit or Ctrl-C prevents this.  If claims are left open,
+- `record` keeps the trial in case a timeout or Ctrl-C prevents this.  If claims are left open,
   `verdicts.restore_verdicts` calls `_confirm`, which makes only the skipped checks.
 
-Either gives an `Attempt`, an immutable record of findings.  Its `limits` are not about time: they
-are the *side conditions*, which withdraw a proof if the encoding may lack a step.  They must be
-those of the spec with the lemmas, so `_with_lemmas` sets both together.
+Either gives an `Attempt`, an immutable record of findings.  It carries the *side conditions*
+(`EncodingLimits`) of the spec with the lemmas, which withdraw a proof if the encoding may lack a
+step of CPython.
 
 `evaluation` is the built-in claim that nothing raises or exceeds a bound.  A *ranking* is the
 argument for progress on which the proofs of temporal claims rest.
@@ -44,21 +44,26 @@ class TrialProof:
 
     task: ProofTask
     plain: ParameterizedProver
-    """The prover of the spec without inferred lemmas.  `replace` gives one that has not run yet."""
+    """The prover of the spec without inferred lemmas."""
     trial: Trial
+    """Its `inductive` lemmas are the proved candidates, and `needed_by` gives those of a claim."""
 
     def record(self) -> None:
-        """Keep the proofs in case `adopt` is cut short.  Only then are they confirmed."""
-        proofs = [
+        """Keep the proofs in case `adopt` is cut short.  Only then are they confirmed.
+
+        No verdict is made of the placeholders.  They only say for which claims to call `_confirm`:
+        see `test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes`.
+        """
+        placeholders = [
             (goal, Proved(k=1, lemmas=()))
             for goal in self.task.placeholder_goals
             if self.trial.is_proved(goal.name)
         ]
-        self.task.record_last_resort(Attempt(proofs, confirm=self._confirm))
+        self.task.record_last_resort(Attempt(proofs=placeholders, confirm=self._confirm))
 
     def _confirm(self) -> Attempt:
         """Return the proofs if the skipped checks pass, in a few seconds beyond the time limit."""
-        deadline = self.task.deadline.after_limit(OVERTIME_S, OVERTIME_S)
+        overtime = self.task.deadline.after_limit(min_s=OVERTIME_S, max_s=OVERTIME_S)
         attempt = Attempt()  # If a check fails or is cancelled, nothing is proved.
         with (
             suppress(ConfigError, SpecError, InvalidLemmaError, *CANCELLATIONS),
@@ -67,17 +72,17 @@ class TrialProof:
             prover = replace(
                 self.plain,
                 spec=add_inferred_lemmas(self.plain.spec, self.trial.inductive),
-                deadline=deadline,
+                deadline=overtime,
                 for_certificate=False,
                 # This solves no query about a claim, so it must not seek a new ranking.
                 liveness=self.trial.ranking or self.plain.liveness_hints,
             )
             run = prover.confirm(self.trial.results)
-            extended = self._with_lemmas(attempt, run, self.trial.inductive)
-            # After a limit, the side conditions must start no new search.  So they get the
-            # original deadline instead of the overtime, and no `search_lemmas`.
-            limits = EncodingLimits(prover.spec, prover.names, self.task.proof_deadline)
-            attempt = with_proofs(self.task, run, replace(extended, limits=limits))
+            # The side conditions must start no new search now.  So they get the task's deadline
+            # instead of the overtime, and no `search_lemmas`.
+            side_conditions = EncodingLimits(prover.spec, prover.names, self.task.proof_deadline)
+            extended = self._with_lemmas(attempt, run, self.trial.inductive, side_conditions)
+            attempt = with_proofs(self.task, run, extended)
         self.task.deadline.allow_overtime()  # for the cross-check
         return attempt
 
@@ -95,27 +100,31 @@ class TrialProof:
         for lemmas in dict.fromkeys((needed, trial.inductive)):
             spec = add_inferred_lemmas(self.plain.spec, lemmas)
             if lemmas or trial.ranking:  # Otherwise `plain` has the results already.
-                prover = replace(self.plain, spec=spec, liveness=trial.ranking)
+                prover = self.plain.new_prover_for(spec, trial.ranking)
             run = prover.prove()
-            attempt = self._with_lemmas(attempt, run, lemmas)
+            side_conditions = EncodingLimits(
+                prover.spec, prover.names, prover.deadline, self.task.limits.search_lemmas
+            )
+            attempt = self._with_lemmas(attempt, run, lemmas, side_conditions)
             record_proofs(self.task, run, attempt)
             if proved <= run.proved or run.stopped is not None:
                 break
-        names = prover.proved_names()
-        if attempt.limits and names and EVALUATION not in names:
-            # The verdicts will ask which proofs fall with `evaluation`.  Have the answer cached
-            # now, since the explanations of the open claims may use up the time.
-            attempt.limits.needing_evaluation(names)
+        if attempt.limits:
+            # The explanations of the open claims come next, and may use up the time.
+            attempt.limits.decide_now(prover.proved_names())
         return attempt, prover
 
     def _with_lemmas(
-        self, attempt: Attempt, run: InductionRun, lemmas: tuple[InferredLemma, ...]
+        self,
+        attempt: Attempt,
+        run: InductionRun,
+        lemmas: tuple[InferredLemma, ...],
+        side_conditions: EncodingLimits,
     ) -> Attempt:
         """Add `lemmas`, which claims use them, and the side conditions of the spec that has them.
 
         Requires: `run` is on that spec.
         """
-        source = run.encoding.source
         final = Trial(self.trial.claims, lemmas, run.results)
         invariants: dict[str, tuple[str, ...]] = {}
         for name in self.trial.claims:
@@ -126,8 +135,6 @@ class TrialProof:
             attempt,
             lemmas=lemmas,
             invariants=invariants,
-            limits=EncodingLimits(
-                source.spec, source.names, run.encoding.deadline, self.task.limits.search_lemmas
-            ),
+            limits=side_conditions,
             proved_lemmas=[lemma.name for lemma in final.inductive],
         )

@@ -13,20 +13,21 @@
 For example, FIFO broadcast drains a buffer in a `while` loop.  Its `form` has a step for one
 iteration, and its `conditions` have a query for each invariant and step.
 
-Each cached property reads only those above it in this file.  They are lazy because some callers
-need only `form`.  A stage raises `ConfigError` for a spec that it cannot handle.
+The stages are lazy, because some callers need only `form`, and can be read in any order.  A stage
+raises `ConfigError` for a spec that it cannot handle.
 
 The spec is compiled at one size, so the queries are valid for all sizes only if its code is the
 same at each.  `normal` is the result of that check, and every query is made from it.  The one
 exception is `is_trial`.
 
-A *quota* is a parameter with an integer for each element, as in `K = each(Process, (2, 1, 0))`.  A
-proof for every size must hold for any such integers, not only the declared ones.
+A declared bound is encoded as it is written, unless it is
 
-A *counter* in `unbounded.counters` is a field whose bound stays in the proof as a symbolic one.
-The *obligations* of a temporal claim are its conditions, added to the module as claims so that they
-pass through the same stages.  `encode` hides them from the queries about safety.  `evaluation` is
-the built-in claim that nothing raises or exceeds a bound.
+    symbolic    it depends on a symbolic parameter, and stays as a formula; its field is a *counter*
+    dropped     it depends on one, and `relaxed` lacks it
+    unchecked   it is no part of a type, and has no encoding: see `unchecked_fields`
+    unproved    the caller has failed to prove it, and has put it in the file's `unproved_bounds`
+
+`evaluation` is the built-in claim that nothing raises or exceeds a bound that is encoded.
 
 Tests: `test_unbounded_proofs.py` and `test_running_loops.py` in `tests/unit/proofs`.
 """
@@ -54,8 +55,10 @@ from modelcheck.proofs.induction.k_induction import (
 )
 from modelcheck.proofs.liveness.conditions import with_obligations, without_obligations
 from modelcheck.proofs.parametric.dropped_bounds import (
+    WidenedParameters,
     has_guarded_scalars,
     reload_without_bounds,
+    widened_parameters,
 )
 from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts, analyse_unbounded_sorts
 from modelcheck.proofs.proof_form.loop_elimination import has_eliminable_loops
@@ -107,7 +110,8 @@ class GeneralisedSpec:
     temporal_names: tuple[str, ...]
     """The temporal claims to prove, whose code must be the same at every size too."""
     is_trial: bool
-    """Whether to skip the comparison with other sizes.  No verdict may rest on such a spec."""
+    """Whether to skip the comparison with other sizes.  No verdict may rest on such a spec:
+    see `test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes`."""
     extends_claims: bool
     """As in `EncodingChoices`."""
 
@@ -116,12 +120,19 @@ class GeneralisedSpec:
         """What in the spec depends on the symbolic parameters: constants, bounds and quotas."""
         loaded, temporal = self.spec.loaded, self.temporal_names
         if temporal:
+            # The *obligations* of a temporal claim are its conditions, added as claims so that they
+            # pass through the same stages.  `encode` hides them from the queries about safety.
             loaded = replace(loaded, module=with_obligations(loaded.module, temporal))
         return analyse_unbounded_sorts(loaded, self.names, assumes_fairness=bool(temporal))
 
+    @property
+    def quotas(self) -> Collection[str]:
+        """The parameters like `K = each(Process, (2, 1, 0))`.  Proofs cover any such integers."""
+        return self.unbounded.arbitrary.quotas
+
     @cached_property
     def relaxed(self) -> PreparedSpec:
-        """The spec without the bounds that depend on a symbolic parameter, such as `le=N`."""
+        """The spec without the dropped bounds.  This may load its file again."""
         spec, unbounded = self.spec, self.unbounded
         # A parameter of an action may range over its guard only because its type is large at this
         # size.  A smaller model tries the whole type, and the reload makes the proof cover that.
@@ -129,39 +140,50 @@ class GeneralisedSpec:
             return reload_without_bounds(spec, unbounded.source)
         return spec
 
+    def widened_parameters(self) -> WidenedParameters:
+        """Return the parameters of fair actions that `relaxed` widens, for temporal claims."""
+        original, relaxed = self.spec.loaded, self.relaxed.loaded
+        return widened_parameters(original, relaxed) if self.temporal_names else {}
+
     @cached_property
     def unchecked_fields(self) -> tuple[str, ...]:
         """The fields whose `CHECKED_BOUNDS` the proof leaves out.
 
-        The compiler turns such bounds into checks in the steps.  If one check has no encoding, as
-        for `MaxLen` of a `set[int]`, all are dropped, and `abstractions` says so.
+        These are the `field_hints`, which the compiler turns into checks in the steps.  If one has
+        no encoding, as for `MaxLen` of a `set[int]`, all are left out, and `abstractions` says so.
         """
+        hints = self.relaxed.loaded.field_hints
+        return (*hints,) if hints and self._has_unencodable_check() else ()
+
+    def _has_unencodable_check(self) -> bool:
+        """Encode the spec once, and return whether that fails at the check of a bound."""
         spec = self.relaxed
-        if spec.loaded.field_hints:
-            try:
-                self.encode(proof_form(self._normalise_without_symbolic_bounds(spec)))
-            except EncodingError as error:
-                # A check has the span of its field.  `conditions` reports any other error.
-                if any(error.span == each.span for each in spec.loaded.module.fields):
-                    return (*spec.loaded.field_hints,)
-        return ()
+        try:
+            self.encode(proof_form(self._normalise_without_symbolic_bounds(spec)))
+        except EncodingError as error:
+            # A check has the span of its field (`test_a_bound_without_an_encoding_costs_no_proof`).
+            # `conditions` meets any other error again, and reports it.
+            return any(error.span == field.span for field in spec.loaded.module.fields)
+        return False
+
+    def _reload_without_checks(self) -> PreparedSpec:
+        loaded = self.relaxed.loaded
+        file = replace(loaded.file, unproved_bounds=frozenset({CHECKED_BOUNDS}))
+        marked = replace(self.relaxed, loaded=replace(loaded, file=file))
+        return reload_without_bounds(marked, self.unbounded.source)
 
     @cached_property
     def normal(self) -> NormalModule:
-        """The spec in normal form, after checking that it is the same at other sizes."""
-        spec, unbounded = self.relaxed, self.unbounded
-        if self.unchecked_fields:
-            file = replace(spec.loaded.file, unproved_bounds=frozenset({CHECKED_BOUNDS}))
-            spec = replace(spec, loaded=replace(spec.loaded, file=file))
-            spec = reload_without_bounds(spec, unbounded.source)
+        """The spec in normal form, after loading it at other sizes to check that it is the same."""
+        spec = self._reload_without_checks() if self.unchecked_fields else self.relaxed
         if self.is_trial:
             return self._normalise_without_symbolic_bounds(spec)
         return check_uniform(
             spec,
             self._normalise_without_symbolic_bounds,
             self.names,
-            unbounded.derived,
-            {},  # no counters, since their bounds have been erased
+            derived=self.unbounded.derived,
+            counters={},  # Their bounds have been erased.
         )
 
     def _normalise_without_symbolic_bounds(self, spec: PreparedSpec) -> NormalModule:
@@ -219,10 +241,12 @@ class SafetyEncoding:
     """The claims that are known to be false, so that no walk or search looks at them."""
     deadline: Deadline
     for_certificate: bool
-    """Whether `conditions` must be exactly those that a recheck regenerates."""
+    """Whether `conditions` must be exactly those that a recheck regenerates.
+    `tests/golden/test_released_proofs.py` fails if their text changes."""
 
     @cached_property
     def _eliminates_loops(self) -> bool:
+        """Whether loops are eliminated.  Unless `choices` says, this may encode both forms."""
         source = self.source
         if self.choices.eliminates_loops is not None:
             return self.choices.eliminates_loops
@@ -234,6 +258,7 @@ class SafetyEncoding:
 
     @cached_property
     def _false_in_loops(self) -> LoopFindings:
+        """The invariants that random walks find false between the iterations of a loop."""
         return false_between_iterations(
             self.source.spec, self.refuted, self.deadline, eliminates_loops=self._eliminates_loops
         )
@@ -255,6 +280,10 @@ class SafetyEncoding:
         if self.source.has_encoding(whole):
             return whole
         return build(self._exemptions) if self._exemptions else split
+
+    def new_system(self) -> FirstOrderSystem:
+        """Encode the steps again, for a search that must declare no symbol in `conditions`."""
+        return self.source.encode(self.form)
 
     def can_encode_steps(self) -> bool:
         """Return whether `@init` and the actions are accepted, without building any query."""
@@ -320,7 +349,7 @@ class SafetyEncoding:
             notes.append(
                 "Each iteration of a loop is a step. Only a liveness proof shows that it ends."
             )
-        if self.source.temporal_names and self.source.unbounded.arbitrary.quotas:
+        if self.source.temporal_names and self.source.quotas:
             notes.append("Quotas are finite: no liveness is proved for endless input.")
         if fields := quote_names(self.source.unchecked_fields):
             notes.append(f"`evaluation` does not show that all the bounds of {fields} hold.")

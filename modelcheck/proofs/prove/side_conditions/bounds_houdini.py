@@ -15,6 +15,16 @@ type, and that no lookup misses its table (`TABLES`).  Neither goal can be dropp
 single bounds merely choose what to drop.  Bounds that are no part of a type, such as `MinLen`, are
 a spec's `field_hints`.  They are dropped together, as `CHECKED_BOUNDS`.
 
+Without a bound, a step may also reach another limit of the encoding, where CPython goes on.  These
+are the limits that `EncodingLimits` checks for the original spec, and a new one needs a row here:
+
+    limit                           fixed sorts             first-order
+    a lookup table                  the goal `TABLES`       the same
+    an unrolled loop                no claim stands         the same
+    an omitted `except` block       `_relax` gives up       the same
+    one order of iterating a set    `IterationOrder`        none: the steps cover every order
+    types narrowed by a search      `may_narrow=False`      none
+
 Tests: `tests/verdicts/test_bounds_in_proofs.py`.
 """
 
@@ -67,6 +77,10 @@ class Fixpoint(NamedTuple):
     standing: set[str]
     relaxed: PreparedSpec
 
+    def has_dropped_bounds_of(self, start: PreparedSpec) -> bool:
+        """Return whether a run from `start` has dropped a bound: only that makes a new spec."""
+        return self.relaxed is not start
+
 
 @dataclass(eq=False)
 class Blame:
@@ -77,22 +91,9 @@ class Blame:
 
     bounds: AbstractSet[Bound] = frozenset()
 
-    def update(
-        self,
-        dropped: AbstractSet[Bound],
-        open_bounds: AbstractSet[Bound],
-        culprits: AbstractSet[Bound],
-        deadline: Deadline,
-    ) -> None:
-        """Record a round that lacked the bounds `dropped`, and failed to prove `open_bounds`.
-
-        `culprits` are those of the latter that the next round can drop.
-        Raises: as `deadline.check_cancelled`, which ends the rounds after a limit.
-        """
-        # Even a round that is cut short may have proved a bound that was blamed earlier.
-        self.bounds = self.bounds & (dropped | open_bounds)
-        deadline.check_cancelled()  # A bound that was never tried is not to blame.
-        self.bounds = dropped | culprits if culprits else open_bounds
+    def keep_only(self, unproved: AbstractSet[Bound]) -> None:
+        """Stop blaming the bounds that a round has proved, even one that was cut short."""
+        self.bounds = self.bounds & unproved
 
 
 @frozen(eq=False)
@@ -112,37 +113,46 @@ class BoundsHoudini:
 
         `spec` is `original`, perhaps with more lemmas or fewer bounds.
         Requires: the claims `names` are proved in `original`, until a step exceeds a bound.
+        Raises: `CancelledError` and `KeyboardInterrupt` from the deadline.
         """
         fields = self.original.loaded.module.fields
         droppable = {name for each in fields for name in single_bounds(each.type, each.name)}
         droppable.add(CHECKED_BOUNDS)
-        with suppress(ConfigError, SpecError):  # a spec may have no encoding without its bounds
+        # A spec may not load, or have no encoding, without its bounds.  Then no claim stands.
+        with suppress(ConfigError, SpecError):
             while True:
                 claims, open_bounds = self._round(spec, names, deadline)
                 if not open_bounds:
-                    return Fixpoint(claims, spec)
+                    return Fixpoint(standing=claims, relaxed=spec)
                 dropped = spec.loaded.file.unproved_bounds
                 culprits = (open_bounds & droppable) - dropped
-                self.blame.update(dropped, open_bounds, culprits, deadline)
+                self.blame.keep_only(dropped | open_bounds)
+                deadline.check_cancelled()  # A bound that was never tried must get no new blame.
+                self.blame.bounds = dropped | culprits if culprits else open_bounds
                 if not culprits or (relaxed := _relax(spec, dropped | culprits)) is None:
                     break
                 spec = relaxed
-        return Fixpoint(set(), spec)
+        return Fixpoint(standing=set(), relaxed=spec)
 
     def _round(self, spec: PreparedSpec, names: set[str], deadline: Deadline) -> _Round:
         if spec.loaded.file.unproved_bounds:
             return self._prove(spec, names, deadline)
         # With all its bounds, this is the spec in which the claims are proved already, and
         # `EncodingLimits` decides whether a lookup misses.
-        return _Round({*names}, self._prove(spec, set(), deadline).open_bounds - {TABLES})
+        bounds_only = self._prove(spec, set(), deadline)
+        return _Round(claims={*names}, open_bounds=bounds_only.open_bounds - {TABLES})
 
     def _prove(self, spec: PreparedSpec, names: set[str], deadline: Deadline) -> _Round:
         """Try to prove the claims `names`, and all the bounds that `spec` still has."""
         if not is_first_order(spec.loaded.module, self.for_all):
             with suppress(ConfigError):  # only the other encoding has unbounded collections
                 return self._prove_with_fixed_sorts(spec, names, deadline)
+        return self._prove_first_order(spec, names, deadline)
+
+    def _prove_first_order(self, spec: PreparedSpec, names: set[str], deadline: Deadline) -> _Round:
+        """Prove by mutual induction, with each bound as one more claim."""
         if spec.loaded.field_hints:
-            return _Round(set(), {CHECKED_BOUNDS})  # No first-order query covers them.
+            return _Round(claims=set(), open_bounds={CHECKED_BOUNDS})  # No query covers them.
         prover = ParameterizedProver(
             spec,
             self.for_all,
@@ -150,20 +160,20 @@ class BoundsHoudini:
             for_certificate=False,
             choices=self.choices,
         )
-        conditions = prover.conditions
-        # Unlike with fixed sorts, the steps cover every order of iteration, so that needs no test.
+        conditions = prover.conditions  # This only encodes the claims.
         if limited_loops(prover.encoding.form.normal.module):
             names = set()  # Without the bounds, a loop may run longer than it is unrolled.
         queries = queries_by_bound(conditions, is_detailed=True)
         conditions = replace(conditions, queries={**conditions.queries, **queries})
         induction = InductionProver(conditions, deadline, expects_proofs=True)
-        induction.check_consistency()
+        induction.check_consistency()  # This raises if the axioms would prove anything.
         proved = proved_names(induction, {*names, *queries})
-        return _Round(proved & names, queries.keys() - proved)
+        return _Round(claims=proved & names, open_bounds=queries.keys() - proved)
 
     def _prove_with_fixed_sorts(
         self, spec: PreparedSpec, names: set[str], deadline: Deadline
     ) -> _Round:
+        """Prove by k-induction, where each proved bound or claim may help the others."""
         # The goals are about the declared types, so the encoding must not infer narrower ones.
         context = encode_spec(spec, self.for_all, deadline, may_narrow=False)
         order = IterationOrder(spec, self.for_all, deadline)
@@ -172,28 +182,32 @@ class BoundsHoudini:
             # unrolled, or one that raises only in the order in which the encoding iterates a set.
             names = set()
         system, solver = context.system, context.make_solver()
-        starts = formulas_by_bound(spec, system, [system.init_transition])
-        broken = {name for name in starts if not isinstance(solver.check(starts[name]), Unsat)}
+        broken_initially = {
+            bound
+            for bound, overflow in formulas_by_bound(spec, system, [system.init_transition]).items()
+            if not isinstance(solver.check(overflow), Unsat)
+        }
         overflows = formulas_by_bound(spec, system, system.transitions)
         goals = [Goal(name, neg(formula)) for name, formula in overflows.items()]
         goals += k_induction.named_goals(system, names)
         proved = side_proofs.prove_side_goals(context, goals, self.max_k)
         # Likewise, a claim that is true in that order may raise in another.
         claims = {name for name in proved & names if not order.claim_may_hide_error(name)}
-        return _Round(claims, broken | (overflows.keys() - proved))
+        return _Round(claims, open_bounds=broken_initially | (overflows.keys() - proved))
 
 
 def _relax(spec: PreparedSpec, bounds: frozenset[str]) -> PreparedSpec | None:
     """Compile `spec` without `bounds`; return `None` if that may change its steps or claims."""
-    # Reloads share their `enumerations`, a cache of searches and loads.  This one gets its own.
+    # `reload_spec` takes the options of the compiler from the file.
     loaded = replace(spec.loaded, file=replace(spec.loaded.file, unproved_bounds=bounds))
-    relaxed = reload_spec(
-        replace(spec, loaded=loaded, enumerations=Enumerations()), spec.parameters
-    )
+    # `enumerations` caches searches of the spec with its bounds, so the new spec starts without.
+    marked = replace(spec, loaded=loaded, enumerations=Enumerations())
+    relaxed = reload_spec(marked, spec.parameters)
     # The spec no longer compiles, or its IR lacks an `except` block that may now run.
     if relaxed.loaded.reasons or relaxed.loaded.omitted_handlers:
         return None
-    return relaxed if {*_enumerated_types(relaxed)} <= {*_enumerated_types(spec)} else None
+    keeps_parameter_ranges = {*_enumerated_types(relaxed)} <= {*_enumerated_types(spec)}
+    return relaxed if keeps_parameter_ranges else None
 
 
 def _enumerated_types(spec: PreparedSpec) -> Iterator[tuple[str, str, Type]]:

@@ -119,6 +119,11 @@ class EncodingLimits:
             return {*names}
         return {name for name in names if self.order.claim_may_hide_error(name)}
 
+    def decide_now(self, proved: Collection[str]) -> None:
+        """Run and cache the side proofs that `needing_evaluation` will need for these claims."""
+        if proved and EVALUATION not in proved:
+            self.needing_evaluation(proved)
+
     def admissible(self, outline: Iterable[InductionProof]) -> list[InductionProof]:
         """Return the inductions of a certificate, up to the first that may overlook a step."""
         # The inductions that follow that of `evaluation` assume it.

@@ -19,6 +19,8 @@ overflow, and become inconclusive.  It tries in turn:
 For example, let `taken` range from 0 to 3 and count any number of clients.  The upper bound is
 dropped, and the lower one is proved.  Then `taken != -1` is proved again, and `taken <= 5` is not.
 
+A claim is void until a step shows otherwise, so a step that fails or is skipped only loses proofs.
+
 Tests: `tests/verdicts/test_bounds_in_proofs.py`.
 """
 
@@ -71,11 +73,13 @@ class FieldBounds:
     """The depth of the inductions, if it is more than side proofs use anyway."""
 
     def __post_init__(self) -> None:
-        self._are_proved = False
+        self._all_bounds_hold = False
         """Whether step 1 or 2 has excluded every overflow, so that all claims stand."""
         self._stands: dict[str, bool] = {}
-        """For each claim that has been through steps 3 and 4, whether it stands."""
+        """For each claim that has been through steps 3 and 4, whether it stands.  Those steps read
+        neither `lemmas` nor `encodings`, so the answer is valid for later calls too."""
         self._blame = Blame()
+        """The bounds for `describe`.  `_houdini` writes them, and no verdict depends on them."""
         self._houdini = BoundsHoudini(
             self.spec, self.for_all, self.max_k, EncodingChoices(), self._blame
         )
@@ -88,15 +92,15 @@ class FieldBounds:
         Requires: they and `lemmas` are proved up to the first overflow, in `encodings`.
         Raises: `CancelledError` and `KeyboardInterrupt` from the deadline.
         """
-        # This leaves out temporal claims.  Their proofs include that no step raises or overflows
-        # (`Rule.extend`), so they are never void.
+        # `module.claims` has no temporal claim.  Those are never void: the queries of each include
+        # those of `evaluation` about the steps (`Rule.extend`), so its proof excludes an overflow.
         names = {claim.name for claim in self.spec.loaded.module.claims if claim.name in proved}
-        if EVALUATION in proved or self._are_proved:
+        if EVALUATION in proved or self._all_bounds_hold:
             return set()
         if pending := names - self._stands.keys():
             follow = any(self._follow_from({*proved, *lemmas}, encoding) for encoding in encodings)
-            self._are_proved = follow or self.hold_in_search()
-            if self._are_proved:
+            self._all_bounds_hold = follow or self.hold_in_search()
+            if self._all_bounds_hold:
                 return set()
             standing = self._prove_again(pending)
             self._stands |= {name: name in standing for name in pending}
@@ -142,29 +146,40 @@ class FieldBounds:
         standing = self._prove_with_split_loops(names)
         if standing == names:
             return standing
-        proved, relaxed = self._houdini.run(self.spec, names - standing, self.deadline)
-        standing |= proved
-        # Each search is followed by a proof like that one, which in a large spec takes long.
-        proofs_s = _PROOF_ALLOWANCE * (process_time() - started_at)
-        budget = self.deadline.with_processor_budget(2 * budgets.BOUNDS_S, extra_s=proofs_s)
-        # Lemmas may prove the bounds, or else take their place.
+        fixpoint = self._houdini.run(self.spec, names - standing, self.deadline)
+        standing |= fixpoint.standing
+        budget = self._lemma_budget(houdini_s=process_time() - started_at)
+        # Lemmas may prove the bounds, or else take the place of those that Houdini has dropped.
         searches = [(self.spec, [EVALUATION])]
-        if relaxed is not self.spec:
-            searches.append((relaxed, [*sorted(names - standing), EVALUATION]))
+        if fixpoint.has_dropped_bounds_of(self.spec):
+            searches.append((fixpoint.relaxed, [*sorted(names - standing), EVALUATION]))
         for spec, goals in searches:
-            if self.search_lemmas is not None and standing != names:
-                with suppress(ConfigError, SpecError, InvalidLemmaError, CancelledError):
-                    methods = self.search_lemmas(
-                        spec, self.for_all, goals, time_share(budget, _SHARE)
-                    )
-                    if methods:
-                        extended = add_lemmas(spec, methods)
-                        standing |= self._houdini.run(
-                            extended, names, time_share(budget, _SHARE)
-                        ).standing
+            if standing == names:
+                break
+            standing |= self._prove_with_lemmas(spec, goals, names, budget)
         if standing != names:
-            self.deadline.check_cancelled()
+            self.deadline.check_cancelled()  # Unlike the end of `budget`, the user's limit raises.
         return standing
+
+    def _lemma_budget(self, houdini_s: float) -> Deadline:
+        """Return the end of step 4: two searches, each followed by a proof like that of step 3."""
+        proofs_s = _PROOF_ALLOWANCE * houdini_s
+        return self.deadline.with_processor_budget(2 * budgets.BOUNDS_S, extra_s=proofs_s)
+
+    def _prove_with_lemmas(
+        self, spec: PreparedSpec, goals: list[str], names: set[str], budget: Deadline
+    ) -> set[str]:
+        """Take step 4: infer lemmas for `goals`, and return those of `names` that then stand.
+
+        None does if the lemmas cannot be compiled or encoded, or if the budget ends.
+        """
+        if self.search_lemmas is None:
+            return set()
+        with suppress(ConfigError, SpecError, InvalidLemmaError, CancelledError):
+            if methods := self.search_lemmas(spec, self.for_all, goals, time_share(budget, _SHARE)):
+                extended = add_lemmas(spec, methods)
+                return self._houdini.run(extended, names, time_share(budget, _SHARE)).standing
+        return set()
 
     def _prove_with_split_loops(self, names: set[str]) -> set[str]:
         """Take step 3 with a step for each iteration of a loop, if that is not the only encoding.

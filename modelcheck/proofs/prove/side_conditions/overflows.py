@@ -4,14 +4,14 @@ If `taken` ranges from 0 to 3, the step `taken += 1` overflows when its guard ho
 `taken + 1 > 3`.  A formula here must be true of every real overflow, or a false claim may be
 reported as proved.  One that is true too often only loses proofs.
 
-    of a step               fixed sizes (`SymbolicSystem`)   all sizes (`VerificationConditions`)
-    it runs to its end      `completes`                      `enabled`
-    its new values          `written`                        `after.fields`
-    a value has its type    `fits[name]`                     `system.fits(field, value)`
-    a table lacks a key     `table_misses`                   `table_misses`
+                              fixed sizes (`SymbolicSystem`)   all sizes (`VerificationConditions`)
+    is there any overflow?    `excluded_at_fixed_sizes`        `excluded_at_all_sizes`
+    of which `Bound`?         `formulas_by_bound`              `queries_by_bound`
+    both are defined by       `_overflow`                      `_overflow_queries`
 
-`field_bounds.py` asks whether any overflow is possible, by the `excluded_*` functions.
-`bounds_houdini.py` asks about each `Bound`, by the `*_by_bound` functions.
+`field_bounds.py` asks the first question, of the spec with all its bounds.  That leaves out misses
+of lookup tables, which `EncodingLimits` checks for that spec.  `bounds_houdini.py` asks the second,
+also of specs with fewer bounds, so that includes `TABLES`.
 
 Some bounds, such as `MinLen`, are not part of a type: the compiler adds a check to each step, which
 raises.  They share the name `CHECKED_BOUNDS`, and a spec has some if it has `field_hints`.  An
@@ -19,14 +19,15 @@ encoding with fixed sorts cannot tell their errors from others, so there any err
 overflow.  A first-order proof drops them at once: they are not among its hypotheses, and z3 may not
 answer a query about the size of a set.
 
-Tests: `tests/verdicts/test_bounds_in_proofs.py`.
+Tests: `tests/verdicts/test_bounds_in_proofs.py`.  A new kind of bound needs a row in its `KINDS`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final, TypeAlias
 
 from modelcheck.ir.named_bounds import CHECKED_BOUNDS, single_bounds
@@ -35,6 +36,8 @@ from modelcheck.proofs.encoding.transition_system import SymbolicSystem, Transit
 from modelcheck.proofs.encoding.type_invariants import within_bounds
 from modelcheck.proofs.encoding.unrolling import Unrolling
 from modelcheck.proofs.first_order.induction import InductionProver, ProvedForAllSizes
+from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
+from modelcheck.proofs.first_order.transition_system import Transition as FirstOrderTransition
 from modelcheck.proofs.first_order.verification_conditions import Query, VerificationConditions
 from modelcheck.proofs.induction import k_induction
 from modelcheck.proofs.induction.k_induction import ProofContext
@@ -79,11 +82,13 @@ def excluded_at_fixed_sizes(
     # would follow from those.
     assumptions = encoding.assumption if for_all else True
     invariants = tuple(k_induction.named_goals(encoding, proved))
-    context = ProofContext(Unrolling(encoding), assumptions, deadline, invariants)
+    context = ProofContext(
+        Unrolling(encoding), assumptions=assumptions, deadline=deadline, invariants=invariants
+    )
     # Assuming the claims hides no overflow of `@init`: its formulas read no state, and some
     # state satisfies the claims.
     steps = (encoding.init_transition, *encoding.transitions)
-    overflows = disj_all(conj(step.completes, neg(conj(*step.fits.values()))) for step in steps)
+    overflows = disj_all(_overflow(step, conj(*step.fits.values())) for step in steps)
     if spec.loaded.field_hints:
         overflows = disj_all([overflows, *(step.raises for step in steps)])
     # `domain` says that the state before the step is within its types.
@@ -101,11 +106,16 @@ def formulas_by_bound(
         if spec.loaded.field_hints:
             cases[CHECKED_BOUNDS].append(step.raises)
         for name, type_, value in step.written:
-            cases[_whole_type(name)].append(conj(step.completes, neg(step.fits[name])))
-            for bound, only in single_bounds(type_, name).items():
-                fits = within_bounds(only, value, system.algebra)
-                cases[bound].append(conj(step.completes, neg(fits)))
+            cases[_whole_type(name)].append(_overflow(step, step.fits[name]))
+            for bound, type_with_one_bound in single_bounds(type_, name).items():
+                fits = within_bounds(type_with_one_bound, value, system.algebra)
+                cases[bound].append(_overflow(step, fits))
     return {name: disj_all(formulas) for name, formulas in cases.items()}
+
+
+def _overflow(step: Transition, fits: Formula) -> Formula:
+    """Encode that `step` runs to its end, and violates `fits`, a bound on the values it writes."""
+    return conj(step.completes, neg(fits))
 
 
 def queries_by_bound(
@@ -118,22 +128,32 @@ def queries_by_bound(
     """
     system, queries = conditions.spec, defaultdict[Bound, tuple[Query, ...]](tuple)
     for step in (system.init_transition, *system.transitions):
-        # A miss raises, so the step need not be `enabled`.  Its `axioms` only define its terms.
-        failures = [(TABLES, step.axioms, miss) for miss in step.table_misses if is_detailed]
-        for declared in system.normal.module.fields:
-            if (value := step.after.fields[declared.name]) is system.fields[declared.name]:
-                continue  # The step does not write this field.
-            fits = {_whole_type(declared.name): system.fits(declared, value)}
-            if is_detailed:
-                # The whole type is as hard as its hardest bound, so it is asked about last.
-                fits = {**system.fits_single_bounds(declared, value), **fits}
-            failures += [(name, step.enabled, neg(formula)) for name, formula in fits.items()]
-        for name, premise, failure in failures:
-            if failure is not False:
-                # The second argument is `has_pre_state`: a query about `@init` assumes no
-                # invariant.
-                queries[name] += (Query(name, step.action is not None, (premise,), failure),)
+        for query in _overflow_queries(system, step, is_detailed=is_detailed):
+            if query.failure is not False:
+                queries[query.name] += (query,)
     return {**queries}
+
+
+def _overflow_queries(
+    system: FirstOrderSystem, step: FirstOrderTransition, *, is_detailed: bool
+) -> Iterator[Query]:
+    """Yield the queries about one step, each named after its `Bound`."""
+    # `@init` has no action and no pre-state, so its queries assume no invariant.
+    make_query = partial(Query, has_pre_state=step.action is not None)
+    if is_detailed:
+        for miss in step.table_misses:
+            # A miss raises, so the step need not be `enabled`.  Its `axioms` only define its terms.
+            yield make_query(name=TABLES, premise=(step.axioms,), failure=miss)
+    for field in system.normal.module.fields:
+        before, after = system.fields[field.name], step.after.fields[field.name]
+        if after is before:
+            continue  # The step does not write it.  An equal copy would only cost a query.
+        fits = {_whole_type(field.name): system.fits(field, after)}
+        if is_detailed:
+            # The order only saves time: the whole type is as hard as its hardest bound.
+            fits = {**system.fits_single_bounds(field, after), **fits}
+        for bound, formula in fits.items():
+            yield make_query(name=bound, premise=(step.enabled,), failure=neg(formula))
 
 
 def proved_names(prover: InductionProver, wanted: Collection[str]) -> set[str]:

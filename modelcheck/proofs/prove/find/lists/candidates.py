@@ -6,7 +6,7 @@ variables) each is true.  All guesses are tried under no premise, then under one
 clause is kept if:
 
 1. its conclusion is true in every row that satisfies its premises;
-2. one of those rows satisfies the guess's witnesses, so that the clause is not trivial; and
+2. one of those rows satisfies the guess's *witnesses*, without which it is trivially true; and
 3. no clause that was kept before gives that conclusion in all those rows.
 
 For example, a guess compares `len(copy[p])` with `len(log)`, first by `<` and then by `<=`.  The
@@ -20,7 +20,8 @@ such as `p in copy`.  Only the tests count towards `max_premises` and `premise_c
 The lemmas are only candidates, which the solver checks.  But `search` refers to them by name, so a
 clause must keep its name from round to round.
 
-Tests: tests/unit/proofs/test_list_lemmas.py.
+A change to the order or the pruning can lose a proof, but not make a false one.  To find out, run
+`test_replication_is_proved_for_every_size` in tests/unit/proofs/test_list_lemmas.py.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
-from itertools import combinations, product, starmap
+from itertools import combinations, islice, product, starmap
 from typing import Any, Final, NamedTuple, TypeAlias
 
 from modelcheck.compiler.lowering.core.builders import item_at
@@ -57,7 +58,10 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InferredLemma
 
 _Implications: TypeAlias = defaultdict[Expr, list[tuple[Premise, ...]]]
-"""For each conclusion, the premises from which it is known to follow."""
+"""For each conclusion, the premises from which it is known to follow.
+
+Conclusions are compared by syntax.  A missed match only leaves a redundant lemma.
+"""
 
 _MAX_LEMMAS: Final = 250
 """The most clauses in one round, since each is compiled, encoded and assumed."""
@@ -100,25 +104,32 @@ class ListLemmas:
         Raises: `CancelledError`.
         """
         banned = {clause for clause, lemma in self._printed.items() if lemma.name in failed}
-        clauses = self._clauses(max_premises, banned)
+        # A costly clause is left out only here, so that its weaker forms do not take its place.
+        affordable = (
+            (candidate.guess, candidate.clause)
+            for candidate in self._irredundant_candidates(max_premises, banned)
+            if max_premises > 0 or candidate.guess.pattern not in _COSTLY
+        )
+        clauses = [*islice(affordable, _MAX_LEMMAS)]
         # Different clauses may print as the same lemma.
         return [*dict.fromkeys(starmap(self._print, clauses))]
 
-    def _clauses(self, max_premises: int, banned: Container[Clause]) -> list[tuple[Guess, Clause]]:
-        """Return the clauses of all scopes.  The general ones come first, and suppress others."""
+    def _irredundant_candidates(
+        self, max_premises: int, banned: Container[Clause]
+    ) -> Iterator[_Candidate]:
+        """Yield the candidates of all scopes that pass rule 3.
+
+        Each suppresses only later ones, so the general ones come first: those with fewer premises,
+        and among them those of outer scopes.
+        """
         known: _Implications = defaultdict(list)
-        kept: list[tuple[Guess, Clause]] = []
         for premise_count, miner in product(range(max_premises + 1), self._miners):
             for candidate in miner.candidates(premise_count):
                 if candidate.clause in banned or miner.is_redundant(candidate, known):
                     continue
                 for fact, premises in miner.implications(candidate):
                     known[fact].append(premises)
-                if max_premises > 0 or candidate.guess.pattern not in _COSTLY:
-                    kept.append((candidate.guess, candidate.clause))
-                if len(kept) == _MAX_LEMMAS:
-                    return kept
-        return kept
+                yield candidate
 
     def _print(self, guess: Guess, clause: Clause) -> InferredLemma:
         """Return the clause as a method, which keeps its name in later rounds."""
@@ -127,14 +138,14 @@ class ListLemmas:
             summary = guess.pattern.summary.format(*map(self._quote, guess.terms))
             if tests := tuple(filter(is_expr, clause.premises)):
                 summary += f" if `{self._quote(conjunction(tests))}`"
-            named = _with_named_items(clause)
-            lemma = self._candidates.add(title, f"{summary}.", named, named.parameters)
+            printable = _printable_form(clause)
+            lemma = self._candidates.add(title, f"{summary}.", printable, printable.parameters)
             self._printed[clause] = lemma
         return self._printed[clause]
 
 
-def _with_named_items(clause: Clause) -> Clause:
-    """Loop over the items of each list: only a variable can be narrowed by `isinstance`.
+def _printable_form(clause: Clause) -> Clause:
+    """Name the items of each list for `_print`, since `isinstance` narrows only a variable.
 
     `log[i]` becomes `x`.  The loop `for i in range(len(log))` becomes `for x in log`, or if the
     clause needs both variables, `for i, x in enumerate(log)`.
@@ -153,11 +164,10 @@ def _with_named_items(clause: Clause) -> Clause:
         if index not in body.parameters:
             first = loop(item, items)
         elif item in body.parameters:
-            # The IR has no `enumerate`.  This call can be printed but not evaluated, so the result
-            # must not go back to the samples, and the call's type is a placeholder.
+            # The IR has no `enumerate`.  This call is only printed, so its type is a placeholder.
             pairs = ex.Call(ENUMERATE, (items,), old=False, type=ty.NEVER)
             first = ex.Generator(variables(index, item), unpack=True, iterable=pairs, conditions=())
-    premises, conclusion = _with_named_items(body)
+    premises, conclusion = _printable_form(body)
     return Clause((first, *premises), conclusion)
 
 
@@ -207,19 +217,22 @@ class _Miner:
     def is_redundant(self, candidate: _Candidate, known: _Implications) -> bool:
         """Return whether the candidate fails rule 3."""
         given, conclusion = candidate.clause
-        facts = (conclusion, *candidate.guess.unless)
-        earlier = [premises for fact in facts for premises in known.get(fact, ())]
+        # `unless` has the conclusions of other guesses that make this one needless.
+        sufficient = (conclusion, *candidate.guess.unless)
+        earlier = [premises for fact in sufficient for premises in known.get(fact, ())]
         # Given `B implies C`, rule 3 drops `A implies C` if `A` implies `B` in the rows.  The
         # solver then needs `A implies B` as a lemma.  So a clause between two tests is dropped only
         # if it literally has all the premises of the earlier one.
         if candidate.relates_two_tests:
             earlier = [premises for premises in earlier if {*premises} <= {*given}]
+        # Does an earlier clause apply in every row in which this one does?
         return any(self._scope.is_true(candidate.rows, premises) for premises in earlier)
 
     def _true_clauses(self, guess: Guess, premise_count: int) -> Iterator[tuple[Clause, BitSlice]]:
         """Yield the clauses that pass rules 1 and 2, each with the rows of its premises."""
         scope = self._scope
         guards = scope.guards(*guess.terms)
+        # `where` returns the rows in which all its arguments are true, as a bit mask.
         defined = scope.where(*guards)
         nontrivial = scope.where(*guards, *guess.witnesses)
         if not nontrivial:
@@ -228,7 +241,7 @@ class _Miner:
         for conclusion in guess.conclusions:
             refuting = defined & ~scope.where(conclusion)
             for premises, rows in regions:
-                if not rows & refuting and rows & nontrivial:
+                if not rows & refuting and rows & nontrivial:  # rules 1 and 2
                     given = tuple(dict.fromkeys((*scope.loops, *guards, *premises)))
                     yield Clause(given, conclusion), rows & defined
 
@@ -241,17 +254,25 @@ class _Miner:
         guess, (given, conclusion) = candidate.guess, candidate.clause
         # The conclusions are alternatives, best first, so this one suppresses the later ones.
         this_and_worse = guess.conclusions[guess.conclusions.index(conclusion) :]
+        # A corollary is a weaker guess, as `low <= high + 1` is for `low <= high`.
         facts = (*this_and_worse, *guess.corollaries)
         free = {*variables(*given, *facts)} - self._loop_variables
-        used = [parameter for parameter in self._scope.parameters if parameter.name in free]
-        instances: list[tuple[Expr, ...]] = []
-        for scope in self._inner_scopes:
-            instances += product(*(values_of(parameter.type, scope.keys) for parameter in used))
-        for keys in dict.fromkeys(instances):
-            terms = dict(zip(variables(*used), keys, strict=True))
+        for terms in self._substitutions(free):
             premises = tuple(rename(premise, {}, terms) for premise in given)
             for fact in facts:
                 yield rename(fact, {}, terms), premises
+
+    def _substitutions(self, names: Container[str]) -> Iterator[dict[str, Expr]]:
+        """Yield each way to replace the parameters among `names` by the keys of one inner scope.
+
+        A *key* is a term that can index a dict, such as `q`, `leader` or `x.to`.
+        """
+        used = [parameter for parameter in self._scope.parameters if parameter.name in names]
+        choices: list[tuple[Expr, ...]] = []
+        for scope in self._inner_scopes:
+            choices += product(*(values_of(parameter.type, scope.keys) for parameter in used))
+        for keys in dict.fromkeys(choices):
+            yield dict(zip(variables(*used), keys, strict=True))
 
     def _regions(self, names: frozenset[str], count: int) -> list[_Region]:
         """Return the conjunctions of `count` tests of the variables `names`, weakest first."""
