@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import chain, combinations
 from operator import ne
+from typing import Any, TypeAlias
 
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.environment import CardinalityDefinition
@@ -38,6 +39,12 @@ from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.context import import_term, using_context
 from modelcheck.proofs.smt.solver import Sat, Unsat, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+
+# z3 has no type stubs.  These names say which of its objects is meant.
+_Sort: TypeAlias = Any
+_Solver: TypeAlias = Any
+_Model: TypeAlias = Any
+_CPointer: TypeAlias = Any
 
 
 class BoundedSorts:
@@ -52,7 +59,7 @@ class BoundedSorts:
 
     def __init__(
         self,
-        sorts: Mapping[str, Term],
+        sorts: Mapping[str, _Sort],
         cardinalities: Mapping[str, CardinalityDefinition],
         bounds: Mapping[str, int],
         deadline: Deadline,
@@ -83,7 +90,7 @@ class BoundedSorts:
     ) -> Iterator[smt.Substitution]:
         """Yield each assignment of elements and `integers` to the variables `bound`.
 
-        For one variable, they come in the order of `elements`, as `_expand_cardinality` needs.
+        The order is that of `itertools.product`: one variable takes its `elements` in turn.
         """
         for row in ground_tuples(bound, {**self.elements, "Int": integers}):
             self._deadline.check_cancelled()
@@ -95,26 +102,30 @@ class BoundedSorts:
         Under the `axioms`, the result is equivalent.  If `integers` are given, the quantifiers over
         integers are expanded too, to just those values, which is only an approximation.
         """
-        return self._expand_subterms(smt.as_term(formula), integers)
+        return self._expand_subterms(self._restrict(formula), integers)
+
+    def _restrict(self, formula: Formula) -> Term:
+        """Prepare a whole formula for `_expand_subterms`.  `WindowedSorts` overrides this."""
+        return smt.as_term(formula)
 
     def _expand_subterms(self, root: Term, integers: Sequence[Term]) -> Term:
-        pairs = [
-            (
-                term,
-                self._expand_quantifier(term, integers)
-                if z3.is_quantifier(term)
-                else self._expand_cardinality(term),
-            )
-            for term in _expandable_subterms(root)
-        ]
-        return smt.Substitution(pairs)(root)
+        """Expand a result of `_restrict`, or a part of one."""
+
+        def expansion(term: Term) -> Term:
+            if z3.is_quantifier(term):
+                return self._expand_quantifier(term, integers)
+            return self._expand_cardinality(term)
+
+        replacements = [(term, expansion(term)) for term in _expandable_subterms(root)]
+        return smt.Substitution(replacements)(root)
 
     def _expand_quantifier(self, term: Term, integers: Sequence[Term]) -> Term:
+        """Turn `forall p, n: f(p, n)` into `(forall n: f(a, n)) and (forall n: f(b, n))`."""
         bound = [z3.FreshConst(term.var_sort(index)) for index in range(term.num_vars())]
         # z3 numbers bound variables from the last to the first (de Bruijn indexes).
         body = self._expand_subterms(z3.substitute_vars(term.body(), *reversed(bound)), integers)
-        if not integers and (kept := [*filter(z3.is_int, bound)]):
-            body = self._bind_integers(kept, body, is_forall=term.is_forall())
+        if not integers and (integer_variables := [*filter(z3.is_int, bound)]):
+            body = self._bind_integers(integer_variables, body, is_forall=term.is_forall())
             bound = [variable for variable in bound if not z3.is_int(variable)]
         cases = (instance(body) for instance in self.instances(bound, integers))
         return smt.as_term(smt.conj_all(cases) if term.is_forall() else smt.disj_all(cases))
@@ -124,32 +135,37 @@ class BoundedSorts:
         return z3.ForAll(variables, body) if is_forall else z3.Exists(variables, body)
 
     def _expand_cardinality(self, term: Term) -> Term:
-        """Return a sum with a 1 for each element that is in the counted set."""
-        # The term applies a function to the values of the free variables (`formals`) of the set.
+        """Return a sum with a 1 for each element that is in the counted set.
+
+        `len(votes[a])` is a term `f(a)`.  The definition of `f` has the `formals` `(p,)`, and
+        counts each `element` `q` with the `membership` `q in votes[p]`.
+        """
         counted = self._cardinalities[term.decl().name()]
         membership, element, *formals = map(
             import_term, (counted.membership, counted.element, *counted.formals)
         )
         actuals = smt.Substitution([*zip(formals, term.children(), strict=True)])
-        # The definition is no subterm of the formula, so `WindowedSorts` has not confined it yet.
-        # Hence this calls `expand`, and not `_expand_subterms`.
-        is_member = self.expand(actuals(membership))
+        # The definition is no part of the formula, so it has not been restricted yet.
+        is_member = self._expand_subterms(self._restrict(actuals(membership)), integers=())
         size = sort_size_constant(str(element.sort()))
-        cases = (instance(is_member) for instance in self.instances([element], ()))
+        cases = (instance(is_member) for instance in self.instances([element], integers=()))
+        # The constants from position `size` on are duplicates, and must not count.
         return z3.Sum([z3.If(z3.And(size > at, case), 1, 0) for at, case in enumerate(cases)])
 
 
 class WindowedSorts(BoundedSorts):
     """Also confines sets to a window of integers.
 
+    An expanded formula is then equivalent to the original if all sets are within the window.
     z3's model is arbitrary outside the window, so evaluate in it only what `expand` returns.
     """
 
-    def expand(self, formula: Formula, integers: Sequence[Term] = ()) -> Term:
-        """Expand a formula; the result is equivalent if all sets are within the window."""
-        return super().expand(confine(smt.as_term(formula)), integers)
+    def _restrict(self, formula: Formula) -> Term:
+        """Replace each `n in sent` by `n in sent and n in WINDOW`."""
+        return confine(smt.as_term(formula))
 
     def _bind_integers(self, variables: Sequence[Term], body: Term, *, is_forall: bool) -> Term:
+        """Return an equivalent of the quantifier: its cases in the window, and one for the rest."""
         if is_forall:
             return split_forall(variables, body)
         return z3.Not(split_forall(variables, z3.Not(body)))
@@ -166,23 +182,28 @@ def _expandable_subterms(root: Term) -> Iterator[Term]:
             continue
         seen.add(ast.value)
         # What is not an application is a quantifier, since the walk never enters a binder.
-        if not z3.Z3_is_app(context, ast) or _symbol(context, ast).startswith(CARDINALITY_PREFIX):
+        is_quantifier = not z3.Z3_is_app(context, ast)
+        if is_quantifier or _is_cardinality(context, ast):
             yield smt.wrap_ast(ast, root.ctx)
         else:
             indexes = range(z3.Z3_get_app_num_args(context, ast))
             pending += [z3.Z3_get_app_arg(context, ast, index) for index in indexes]
 
 
-def _symbol(context: Term, application: Term) -> str:
+def _is_cardinality(context: _CPointer, application: _CPointer) -> bool:
+    """Return whether the applied function has its name from `Signature.cardinality_name`."""
     function = z3.Z3_get_app_decl(context, application)
-    return z3.Z3_get_symbol_string(context, z3.Z3_get_decl_name(context, function))
+    name = z3.Z3_get_symbol_string(context, z3.Z3_get_decl_name(context, function))
+    return name.startswith(CARDINALITY_PREFIX)
 
 
 class BoundedSearch:
     """Looks for models in which no sort has more than `max_size` elements.
 
-    It has its own z3 context, so a search that finds nothing leaves the proof's course unchanged.
-    It must make nothing in the proof's context, where even a temporary term renumbers later ones.
+    z3's heuristics depend on which terms were made before, so this search has a z3 context of its
+    own.  Each public method works inside `using_context`, and copies formulas by `import_term`.
+    `test_a_true_step_has_no_small_model_and_the_search_leaves_no_trace` fails if a fresh constant
+    is made in the proof's context.
     """
 
     def __init__(
@@ -221,7 +242,7 @@ class BoundedSearch:
                     break
         return None
 
-    def _least_sizes(self, solver: Term, model: Term) -> dict[str, int]:
+    def _least_sizes(self, solver: _Solver, model: _Model) -> dict[str, int]:
         """Shrink each sort in turn, since explaining a failure costs far more at a larger size."""
         sizes: dict[str, int] = {}
         for sort in self._sorts.elements:

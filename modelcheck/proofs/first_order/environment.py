@@ -98,6 +98,14 @@ class FirstOrderEnv:
             self, guards_before_loop=self._dominating_guards, is_lazy=self.is_lazy or is_lazy
         )
 
+    def with_choices_as_axioms(self) -> FirstOrderEnv:
+        """Return an environment in which a choice adds nothing to `side_conditions.guards`.
+
+        That it picks one of its options, if it has any, goes to `definitions`, and that it has one
+        goes to `possible`.  This is how `constrain_choice` treats a choice in a lazy loop.
+        """
+        return self.in_loop(is_lazy=True)
+
     @property
     def _dominating_guards(self) -> tuple[Formula, ...]:
         """The guards that hold whenever CPython gets here, in any iteration order."""

@@ -3,54 +3,58 @@
 `passes/liveness_to_safety.py` reduces each conjunct of a temporal claim to conditions on one state
 or one step.  For `leads_to(p, q)`, they have these roles:
 
-    pending    in this state, `p` holds and `q` does not
-    escapes    this step leads from a pending state to one with neither `p` nor `q`
-    lapses     this step leads from `p or q` to neither; used for a part of an action with a loop
+    role       true of                                              `rule` proves it false of
+    pending    a state with `p` and not `q`                         states that no fair step leaves
+    escapes    a step from a pending state to neither `p` nor `q`   whole actions
+    lapses     a step from `p or q` to neither                      parts of an action with a loop
 
-A proof may split an action at its loops, and take each part for a step.  If `q` is true only
-between two parts, no part escapes, although the whole action may.  `lapses` catches that case.
+A pending claim thus stays pending until `q` holds, and no fair behaviour stops before that.  An
+action that is split at its loops needs `lapses`, since a `q` between two parts does not count.
 
-The conditions need the same treatment as invariants: they must be normalised, rewritten, and
-checked for a dependence on the sizes.  So `GeneralisedSpec` calls `with_obligations`, which
-adds the *negation* of each to the module's claims.  For a claim `live = leads_to(p, q)`, the first
-is named `live/pending/0` and says `not (p and not q)`.  After the passes, `rule` fetches it by
-`conditions_of(normal, "live", "pending")`.
+The conditions need the same passes as invariants, so they travel among the module's claims:
 
-A derived claim is false in some reachable states, so nothing may assume it.  That is the only
-reason why its kind is `COVER`: like an invariant, it is encoded for all values of its parameters.
-Every pass must keep these claims, with their `temporal_claim` and `role`.  If one were lost, the
-rule would not ask about it, and could prove a false claim.
+1. `with_obligations` adds a *derived claim* for each, which says that the condition is false.  For
+   `live = leads_to(p, q)`, the first is named `live/pending/0` and says `not (p and not q)`.
+2. The passes rewrite all claims alike.  The attributes `temporal_claim` and `role` mark these.
+3. `without_obligations` hides them from the safety proof; `conditions_of` gives them to `rule`.
 
-Tests: tests/cli/test_prove_liveness.py and tests/crosscheck/test_liveness_proofs.py.
+This module is trusted: a lost condition is never asked about.  `test_a_trap_is_not_proved` in
+tests/cli/test_prove_liveness.py has a false claim for each role: `no_fairness`, `withdrawn` and
+`goal_inside_step`.  The cross-check also compares each proof with runs of the Python class, and
+tests/crosscheck/test_liveness_proofs.py shows that it notices a lost `pending` or `escapes`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from typing import Final
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import module as ir
 from modelcheck.ir import temporal as ltl
 from modelcheck.passes.liveness_to_safety import Obligation, obligations, without_counting
 
+_EMPTY_CONJUNCTION: Final = ltl.Junction(ex.Quantifier.ALL, of=())
+
 
 def with_obligations(module: ir.Typed, names: Collection[str]) -> ir.Typed:
     """Return the module with the conditions of the temporal claims `names` among its claims.
 
     If any conjunct of a claim has an unsupported form, the whole claim gets no conditions, and is
-    then never proved.  Call this before `normalise`, and only once for a module.
+    then never proved.  A second call on the result would add the same conditions again.
     """
-    # `normalised` is unrelated to the normal form.  It lists the sorts whose values are renumbered
-    # by `passes/shift_normalisation.py`.  Fairness then also depends on `Action.expiry`, which the
-    # rule does not encode.
-    if module.normalised:
+    # If `passes/shift_normalisation.py` renumbers the values of a sort, fairness also depends on
+    # `Action.expiry`, which the rule does not encode.
+    has_renumbered_sorts = bool(module.normalised)
+    if has_renumbered_sorts:
         return module
     temporal = tuple(
         replace(claim, formula=_without_empty_branches(claim.formula)) for claim in module.temporal
     )
     derived: list[ir.Claim] = []
-    for number, conjunct in enumerate(obligations(replace(module, temporal=temporal), names)):
+    conjuncts = obligations(replace(module, temporal=temporal), names)
+    for number, conjunct in enumerate(conjuncts):
         derived.append(derived_claim(conjunct, "pending", number))
         # A conjunct such as `eventually(q)` has no `p` that a step could withdraw.
         if not conjunct.is_unconditional:
@@ -71,7 +75,10 @@ def derived_claim(conjunct: Obligation, role: ir.ConditionRole, number: int) -> 
     }
     # An `Obligation` writes `and` and `any` as arithmetic, so that a search evaluates every
     # operand.  `without_counting` restores the Boolean forms, which the solver needs.
-    cover = conjunct.as_cover(ex.Not(without_counting(conditions[role])))
+    is_false = ex.Not(without_counting(conditions[role]))
+    # As an invariant, it could be assumed, although reachable states may falsify it.  A cover is
+    # never assumed, and is likewise encoded for all values of its parameters.
+    cover = conjunct.as_cover(is_false)
     declared = conjunct.claim
     # No method of a spec has a slash in its name.
     function = replace(cover.function, name=f"{declared.name}/{role}/{number}", span=declared.span)
@@ -82,12 +89,11 @@ def _without_empty_branches(formula: ltl.Formula) -> ltl.Formula:
     """Drop the true conjunct that a leading `require` adds to a temporal claim.
 
     `require(c); return f` is lowered to `(c implies f) and (not c implies all(()))`.  `obligations`
-    has no rule for an empty conjunction, and would refuse the whole claim.
+    has no rule for an empty conjunction, and would refuse the whole claim.  So a missed match only
+    costs a proof: that of `guarded_claim` in tests/cli/test_prove_liveness.py.
     """
     match formula:
-        case ltl.Junction(
-            ex.Quantifier.ALL, (guarded, ltl.Implies(test, ltl.Junction(ex.Quantifier.ALL, ())))
-        ) if isinstance(test, ltl.StatePredicate) and test.is_branch_test:
+        case ltl.Junction(ex.Quantifier.ALL, of=(guarded, other)) if _is_empty_branch(other):
             return _without_empty_branches(guarded)
         case ltl.Implies(premise, rest):
             return ltl.Implies(premise, _without_empty_branches(rest))
@@ -95,10 +101,22 @@ def _without_empty_branches(formula: ltl.Formula) -> ltl.Formula:
             return formula
 
 
+def _is_empty_branch(formula: ltl.Formula) -> bool:
+    """Return whether this is `test implies all(())`, for the test of an `if` or a `require`."""
+    match formula:
+        case ltl.Implies(first=ltl.StatePredicate(is_branch_test=True), then=demand):
+            return demand == _EMPTY_CONJUNCTION
+        case _:
+            return False
+
+
 def conditions_of(
     normal: ir.NormalModule, name: str, role: ir.ConditionRole
 ) -> list[ir.NormalClaim]:
-    """Return the derived claims of the temporal claim `name` with this role, in their order."""
+    """Return the derived claims of the temporal claim `name` with this role, in their order.
+
+    Pass `ProofForm.normal`, which still has them.  A result of `without_obligations` has none.
+    """
     return [claim for claim in normal.claims if claim.temporal_claim == name and claim.role == role]
 
 
@@ -110,9 +128,6 @@ def declared_name(body: ir.GuardedCommand | ir.NormalClaim) -> str:
 
 
 def without_obligations(normal: ir.NormalModule) -> ir.NormalModule:
-    """Hide the derived claims, so that the queries about safety do not depend on them.
-
-    `FirstOrderSystem.normal` is such a module, so give `conditions_of` the `ProofForm.normal`.
-    """
+    """Hide the derived claims, so that the queries about safety do not depend on them."""
     declared = tuple(claim for claim in normal.claims if claim.temporal_claim is None)
     return replace(normal, claims=declared)

@@ -26,34 +26,15 @@ This module is trusted.  Since the formula is assumed to be false, it may miss s
 have extra ones: the opposite of what a safety proof needs.  To raise `EncodingError` is always
 sound, for the action then counts as unfair.
 
-The argument below uses three premises that `rule` proves: (1) every behaviour changes the state
-finitely often, (2) every action ends, and (3) no step raises.  A *fragment* is a part of an action
-that `proof_form` has split at its loops.  The first fragment has the name of the action.
-
-In a reachable state that the action cannot change, some values of the auxiliary symbols
-satisfy the axioms and falsify the formula.  This holds although the encoding abstracts:
-
-- An auxiliary term, such as a minimum or a cardinality, is a function of the arguments.  A
-  query must be unsatisfiable for all its interpretations, and one is the real value.
-- Constants are likewise arbitrary, including quotas (an integer for each element of a sort).
-- The counters that `proof_form` adds for a list change only if the list does.
-- The order of iteration matters only to errors, which premise 3 excludes.
-- Only the first fragment of an action is encoded here.  The action then completes, by
-  premise 2, if no later fragment has a guard or a choice.  `_obstacle` checks that.
-- The later fragments do not undo the change that the first makes.  Otherwise the action
-  could be repeated forever, against premise 1.
-- A *history* is a component of `modelcheck.guarantees` that records events, such as deliveries.
-  The proof keeps their order as a relation, where the class has a list.  A step may change
-  only the relation, and so be no step for the class.  Append such steps to the behaviour:
-  no claim can tell, and by premise 1 they lead to a resting state.
-
-Tests: tests/cli/test_prove_liveness.py.  tests/crosscheck/test_liveness_proofs.py seeds faults
-here, which the cross-check must find.
+Tests: `test_a_trap_is_not_proved` in tests/cli/test_prove_liveness.py has false claims that an
+extra step would prove.  "Trap" below names its cases.  The cross-check also compares the formula
+with the Python class, and tests/crosscheck/test_liveness_proofs.py shows that it finds faults here.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Final, cast
 
 from modelcheck.ir import expr as ex
@@ -107,6 +88,12 @@ class ActionEncoder:
         """Encode that these fields are as in the pre-state.
 
         The *ghosts* do not count: the spec lacks these fields, which `proof_form` adds for loops.
+        Two other kinds of added field may safely count:
+
+        - The counters for a list change only if the list does.
+        - A *history* of `modelcheck.guarantees` records events, here as a relation and in the class
+          as a list.  A step that changes only the relation is no step for the class.  Append such
+          steps to the behaviour: no claim can tell, and `rule` proves that they come to an end.
         """
         return smt.conj_all(
             self.system.signature.equal(self.system.fields[name], value)
@@ -122,33 +109,33 @@ class ActionEncoder:
         `cardinalities` gains the definitions of the sizes of sets in these formulas.
         The caller must prove `hints.never_stutter`, which is taken on trust here.
         Raises: `EncodingError` if no such formula is known.
+
+        An auxiliary term, such as a minimum or a cardinality, adds no step: a query must be
+        unsatisfiable for all its interpretations, and one is the real value.  The same goes for
+        constants.  The order of iteration matters only to errors, which `rule` proves absent.
         """
         command = next(each for each in self.system.normal.actions if each.name == name)
         if why := self._obstacle(command):
             raise EncodingError(why)
-        clauses = [part for clause in command.clauses for part in _with_choices_bound(clause)]
-        updates = command.updates
         never_stutters = name in hints.never_stutter
-        if never_stutters and not _has_choice(*clauses, *(value for _, value in updates)):
-            # The guards alone decide, so drop all that follows the last, for a far smaller formula.
-            # A choice could not be dropped, since one without options disables the action.
-            updates = ()
-            while clauses and not isinstance(clauses[-1], ir.Guard):
-                clauses.pop()
+        command = _prepare_command(command, never_stutters=never_stutters)
         binds_choices = never_stutters or not self._may_idle(name)
+
+        # A *case* is an environment with variables (`bound`) and the guards on them (`path`).
+        # Evaluation in any of them records in `side` what arbitrary choices need.
         side = SideConditions(cardinalities=cardinalities)
-        # Outside a loop, the evaluator would turn an arbitrary choice into a guard.  In a lazy loop
-        # it does what the module's example needs: it adds the axiom to `side.definitions`, and the
-        # first conjunct to `side.possible`.  Both are closed formulas.
-        cases = [self.environment(side).in_loop(is_lazy=True)]
-        for part in (*command.parameters, *clauses):
+        cases = [self.environment(side).with_choices_as_axioms()]
+        for part in (*command.parameters, *command.clauses):
             cases = [inner for env in cases for inner in _cases(part, env, binds_choices)]
+
         enabled: list[Formula] = []
-        for env in cases:  # `bound` has the variables of a case, and `path` its guards.
-            after = {target: expressions.evaluate(value, env) for target, value in updates}
-            changes_state = never_stutters or smt.neg(self.is_unchanged(after))
+        for env in cases:
+            after = {target: expressions.evaluate(value, env) for target, value in command.updates}
+            changes_state = never_stutters or smt.neg(self.is_unchanged(after))  # Trap: `stutter`.
             enabled.append(exists(env.bound, env.path, changes_state))
-        return smt.conj_all(side.definitions), smt.conj(*side.possible, smt.disj_all(enabled))
+        axioms = smt.conj_all(side.definitions)
+        choices_have_options = side.possible  # Trap: `no_nested_option`.
+        return axioms, smt.conj(*choices_have_options, smt.disj_all(enabled))
 
     def _may_idle(self, name: str) -> bool:
         """Return whether a step of the action may satisfy fairness, yet change no encoded field.
@@ -156,11 +143,15 @@ class ActionEncoder:
         That is a `@process` that resumes and comes back to the same state (a spin), or a delivery
         that only a history's list records.  A fair behaviour could take such an option forever.  So
         it is not enough that another option changes the state, and choices must stay arbitrary.
+        Trap: `spin`.
         """
         return self.original.action(name).may_spin or bool(self.original.histories)
 
     def _obstacle(self, command: ir.GuardedCommand) -> str | None:
-        """Return why the encoding of an action may be enabled where the action is not."""
+        """Return why the encoding of an action may be enabled where the action is not.
+
+        Traps: `timeout`, `guard_after_loop`, `choice_after_loop`, and those named `dropped_*`.
+        """
         action = self.original.action(command.name)
         if action.timeout:
             return "the implicit guard of a timeout"
@@ -179,30 +170,31 @@ class ActionEncoder:
     def _may_block_after_first_fragment(self, name: str) -> bool:
         """Return whether the spec has a guard or a choice in or after a split loop of the action.
 
-        `proof_form` adds two kinds of guard, which every real iteration passes.  The fragment for
-        `for q in peers: require(q in up)` may be:
-
-            require(running == 1)    added: it reads a ghost
-            require(q in peers)      added: it has the source span of the loop itself
-            require(q in up)         the spec's own
-
-        Any other guard counts as the spec's own, which is the safe side.
+        Such an action is a sequence of steps, its *fragments*, of which only the first is encoded
+        here.  That suffices if no later one can block.  `rule` proves that every action ends, and
+        that the state changes finitely often.  So the later fragments complete, and do not undo the
+        change that the first makes, or else the action could be repeated forever.
         """
-        cuts = self.form.cuts.get(name, ())  # one for each split loop
-        later = [statement for cut in cuts for part in cut.fragments for statement in part.body]
-        guard_spans = {
-            node.span
+        split_loops = self.form.cuts.get(name, ())
+        later = [statement for loop in split_loops for statement in loop.statements]
+        has_own_guard = any(
+            isinstance(node, st.Require) and not self.form.is_added_guard(name, node)
             for node in walk_with_callees(*later)
-            if isinstance(node, st.Require) and not self._reads_ghost(node)
-        }
-        loop_spans = {cut.loop.span for cut in cuts}
-        return _has_choice(*later) or not guard_spans <= loop_spans
-
-    def _reads_ghost(self, guard: st.Require) -> bool:
-        """Return whether `proof_form` has added this guard: the spec's own can read no ghost."""
-        return any(
-            isinstance(node, ex.FieldRead) and node.name in self.form.ghosts for node in walk(guard)
         )
+        return has_own_guard or _has_choice(*later)
+
+
+def _prepare_command(command: ir.GuardedCommand, *, never_stutters: bool) -> ir.GuardedCommand:
+    """Name the command's choices, and drop what cannot affect whether it is enabled."""
+    clauses = [part for clause in command.clauses for part in _with_choices_bound(clause)]
+    new_values = [value for _, value in command.updates]
+    if never_stutters and not _has_choice(*clauses, *new_values):
+        # The guards alone decide, so drop all that follows the last, for a far smaller formula.
+        # A choice could not be dropped, since one without options disables the action.
+        while clauses and not isinstance(clauses[-1], ir.Guard):
+            clauses.pop()
+        return replace(command, clauses=tuple(clauses), updates=())
+    return replace(command, clauses=tuple(clauses))
 
 
 def _cases(
@@ -245,10 +237,13 @@ def _ranges_over_stored_values(parameter: st.Parameter) -> bool:
         names = (part.name for part in nested_types(type_) if isinstance(part, ty.RecordType))
         return {name for name in names if not is_tuple(name)}
 
-    makers, own = ex.MakeRecord | ex.Literal | ex.Constant | ex.Domain, classes(parameter.type)
-    return parameter.domain is not None and not any(
-        isinstance(node, makers) and own & classes(node.type) for node in walk(parameter.domain)
-    )
+    def may_create_instance(node: object) -> bool:
+        creators = ex.MakeRecord | ex.Literal | ex.Constant | ex.Domain
+        return isinstance(node, creators) and bool(classes(parameter.type) & classes(node.type))
+
+    if parameter.domain is None:
+        return False
+    return not any(may_create_instance(node) for node in walk(parameter.domain))
 
 
 def _with_choices_bound(clause: ir.Clause) -> list[ir.Clause]:

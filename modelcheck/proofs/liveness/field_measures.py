@@ -11,23 +11,17 @@ before and after each step.  For `tries: dict[Node, int]`, with the variable `n`
 A *flag* is a condition that may only become true (it rises), or only become false (it falls).  Each
 measure is a mere candidate: `rule` proves that the steps respect those that a ranking uses.
 
-To support another type, add a case to `_measures`.  Reach its parts by `_Place.inner`, and make the
-measures by `_Place.flags` or `_Place.numbers`.
+This module is trusted for two things.  A flag or number depends only on the field's value and the
+place's `keys`, to which `_Place.for_each` adds a shape's variables.  And in any state, only
+finitely many flags are true, and numbers not 0: sorts are finite, and an integer key occurs only
+under `has_key` in `_member_measures`.  A flag such as `k not in field` would break that.
 
-This module is trusted.  The orders in `measures` are well-founded only if:
-
-- a flag or number is a function of the field's value and the place's `keys`, so every variable of a
-  member must be added to those; and
-- in one state, only finitely many flags are true, and numbers not 0.  Sorts are finite, and an
-  integer key occurs only under the test that a collection has it.  A flag such as `k not in field`
-  would break this.
-
-A certificate stores its ranking as the keys of `state_measures`, and a recheck must generate the
-same formulas.  So the wording and the order of the existing measures must not change.
-That includes the calls of `Signature.all_values`, which number their variables from one counter: a
-further call renames every later symbol.
+To support another type, add a case to `_measures`.  `_Place.inner`, `flags` and `numbers` declare
+no symbols, so a case that uses only these, with new wording, leaves stored certificates valid.  One
+that reaches `_shapes` does not: see there.
 
 Tests: tests/unit/proofs/test_termination_measures.py pairs protocols that end with ones that cycle.
+tests/golden/test_released_proofs.py fails if a measure or symbol of its certificates is renamed.
 """
 
 from __future__ import annotations
@@ -36,7 +30,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import cast
+from typing import NamedTuple, TypeAlias, cast
 
 from modelcheck.ir import types as ty
 from modelcheck.ir.values import frame_label, written_name
@@ -57,6 +51,11 @@ from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.source.frozen import frozen
 
+_Test: TypeAlias = Callable[[fo.Value], Formula]
+"""Encodes a condition on a symbolic value, such as that a dict has the key `n`."""
+_Getter: TypeAlias = Callable[[fo.Value], fo.Value]
+"""Selects a part of a symbolic value, such as the entry at the key `n`."""
+
 
 def state_measures(system: FirstOrderSystem, omitted: Collection[str]) -> dict[str, Measure]:
     """Return the measures of all fields but the `omitted`, by their names in a certificate.
@@ -66,11 +65,22 @@ def state_measures(system: FirstOrderSystem, omitted: Collection[str]) -> dict[s
     measures: list[Measure] = []
     for field in system.normal.module.fields:
         if field.name not in omitted:
-            # `all_values` refuses nested collections.  `+=` appends each measure as it is yielded,
-            # so the field keeps those that came before the error.
-            with suppress(EncodingError):
-                measures += _measures(_Place(field.name, field.name), field.type, system.signature)
+            measures += _field_measures(field.name, field.type, system.signature)
     measures += multiset_measures(measures, system.signature)
+    return _by_unique_name(measures)
+
+
+def _field_measures(name: str, type_: ty.Type, signature: Signature) -> Iterator[Measure]:
+    """Yield a field's measures, up to the first part that has no `_shapes`.
+
+    To stop early is sound, since a missing measure only costs a proof.
+    """
+    with suppress(EncodingError):
+        yield from _measures(_Place(field=name, text=name), type_, signature)
+
+
+def _by_unique_name(measures: Sequence[Measure]) -> dict[str, Measure]:
+    """Name each measure by its description, with a prime for each earlier one that shares it."""
     by_name: dict[str, Measure] = {}
     for measure in measures:
         name = measure.description
@@ -79,6 +89,47 @@ def state_measures(system: FirstOrderSystem, omitted: Collection[str]) -> dict[s
             name += "'"
         by_name[name] = measure
     return by_name
+
+
+class _Shape(NamedTuple):
+    """The values of a type that differ only in their integers and elements of sorts."""
+
+    text: str
+    """Such as "Request(Node, int)"."""
+    value: fo.Value
+    """Such as `Request(p, n)`."""
+    variables: tuple[Term, ...]
+    """Such as `(p, n)`."""
+    is_in_type: Formula
+    """What the type demands of the variables, such as `n >= 0`."""
+
+
+def _shapes(type_: ty.Type, signature: Signature) -> Iterator[_Shape]:
+    """Yield the shapes of a type, such as one for each class of `Request | Ack`.
+
+    Their variables are numbered from the signature's one counter.  A further call thus renames all
+    later symbols, and the stored certificates of specs that reach it no longer recheck.
+
+    Raises: `EncodingError` for a collection that no first-order variables can describe.
+    """
+    for member in signature.all_values(type_):
+        _, pattern, _ = next(signature.shapes(member.value))
+        # The pattern has `#` for an integer.  The values of a small range have no variable.
+        number = "int" if member.bound else str(getattr(member.value, "value", "int"))
+        text = pattern.replace("#", number)
+        yield _Shape(text, member.value, variables=member.bound, is_in_type=member.guard)
+
+
+class _Content(NamedTuple):
+    """What one value of a field has at a place."""
+
+    is_present: Formula
+    value: fo.Value
+    """`fo.UNDEFINED` if the place is known to be absent.  No test or getter accepts that."""
+
+
+def _whole_field(root: fo.Value) -> _Content:
+    return _Content(is_present=True, value=root)
 
 
 @frozen(eq=False)
@@ -93,37 +144,32 @@ class _Place:
     """The path as it is written in descriptions, and so in certificates."""
     keys: tuple[Term, ...] = ()
     """The variables for the keys and members on the way from the field."""
-    locate: Callable[[fo.Value], tuple[Formula, fo.Value]] = lambda value: (True, value)
-    """Returns whether a value of the field has the place, and what the place then holds.
-
-    The latter is `fo.UNDEFINED` if the place is known to be absent.  No test or getter may be
-    applied to that, since it is not of the place's type.
-    """
+    locate: Callable[[fo.Value], _Content] = _whole_field
+    """Finds the place in `root`, the field's value before or after a step."""
     message: fo.Value | None = None
     """The member of a set or bag whose copies are counted here, for `multiset_measures`."""
 
-    def inner(
-        self, suffix: str, has: Callable[[fo.Value], Formula], get: Callable[[fo.Value], fo.Value]
-    ) -> _Place:
+    def for_each(self, shape: _Shape) -> _Place:
+        """Return this place with a separate flag or number for each value of the shape."""
+        return replace(self, keys=self.keys + shape.variables)
+
+    def inner(self, suffix: str, has: _Test, get: _Getter) -> _Place:
         """Return the place `get(value)`, which exists if this one does and `has(value)` holds."""
+        return replace(self, text=self.text + suffix, locate=partial(self._locate_part, has, get))
 
-        def locate(root: fo.Value) -> tuple[Formula, fo.Value]:
-            is_present = self.satisfies(has, root)
-            if is_present is False:
-                return False, fo.UNDEFINED
-            _, value = self.locate(root)
-            return is_present, get(value)
+    def _locate_part(self, has: _Test, get: _Getter, root: fo.Value) -> _Content:
+        is_present = self.satisfies(has, root)
+        if is_present is False:
+            return _Content(is_present=False, value=fo.UNDEFINED)
+        whole = self.locate(root)
+        return _Content(is_present, get(whole.value))
 
-        return replace(self, text=self.text + suffix, locate=locate)
-
-    def satisfies(self, test: Callable[[fo.Value], Formula], root: fo.Value) -> Formula:
+    def satisfies(self, test: _Test, root: fo.Value) -> Formula:
         """Encode that the place exists in the field's value `root`, and passes `test`."""
         is_present, value = self.locate(root)
         return False if value is fo.UNDEFINED else smt.conj(is_present, test(value))
 
-    def flags(
-        self, falls: str, rises: str, test: Callable[[fo.Value], Formula]
-    ) -> Iterator[Measure]:
+    def flags(self, falls: str, rises: str, test: _Test) -> Iterator[Measure]:
         """Return both measures of the flag `test(value)`, given the verb for each direction."""
         return self._both_directions(falls, rises, partial(self.satisfies, test), is_number=False)
 
@@ -142,11 +188,11 @@ class _Place:
         self, falls: str, rises: str, read: Callable[[fo.Value], Term], *, is_number: bool
     ) -> Iterator[Measure]:
         falling = PointwiseMeasure(
-            f"`{self.text}` {falls}",
-            self.field,
-            self.keys,
-            read,
-            is_number,
+            description=f"`{self.text}` {falls}",
+            field=self.field,
+            keys=self.keys,
+            read=read,
+            is_number=is_number,
             rises=False,
             message=self.message,
         )
@@ -167,29 +213,35 @@ def _measures(place: _Place, type_: ty.Type, signature: Signature) -> Iterator[M
                 "shrinks", "grows to a bound", lambda items: fo.as_list(items).length
             )
             with suppress(EncodingError):  # items with collections have no shapes
-                for member in signature.all_values(item):
-                    yield _queue_measure(place, member, signature)
+                for shape in _shapes(item, signature):
+                    yield _queue_measure(place, shape, signature)
         case ty.EnumType() | ty.SortType():
-            for member in signature.all_values(type_):
-                yield from _element_measures(place, type_, member, signature)
+            for shape in _shapes(type_, signature):
+                yield from _element_measures(place, type_, shape, signature)
         case ty.SetType(key) | ty.MapType(key) | ty.BagType(key):
-            for member in signature.all_values(key):
-                yield from _member_measures(place, type_, member, signature)
+            for shape in _shapes(key, signature):
+                yield from _member_measures(place, type_, shape, signature)
         case ty.RecordType(fields=fields):
             for name, part in fields:
                 get = partial(expressions.project_field, name=name)
                 yield from _measures(place.inner(f".{name}", lambda _: True, get), part, signature)
         case ty.UnionType(options):
             for option in options:
-                has, text = partial(comparisons.is_instance, kinds=(option,)), ty.show_type(option)
-                # A `@process` has a record for each label at which it yields.  Show only the label.
-                text = "int" if isinstance(option, ty.IntType) else frame_label(text) or text
-                yield from place.flags(f"stops being {text}", f"becomes {text}", has)
-                narrowed = place.inner("", has, partial(comparisons.narrow, type_=option))
-                yield from _measures(narrowed, option, signature)
+                yield from _option_measures(place, option, signature)
             yield from _shared_integer_measures(place, options, signature)
         case _:
             pass
+
+
+def _option_measures(place: _Place, option: ty.Type, signature: Signature) -> Iterator[Measure]:
+    """Yield the flag that a union holds this option, and the measures of what it then holds."""
+    is_option = partial(comparisons.is_instance, kinds=(option,))
+    type_name = ty.show_type(option)
+    # A `@process` has a record for each label at which it yields.  Show only the label.
+    text = "int" if isinstance(option, ty.IntType) else frame_label(type_name) or type_name
+    yield from place.flags(f"stops being {text}", f"becomes {text}", is_option)
+    narrowed = place.inner("", is_option, partial(comparisons.narrow, type_=option))
+    yield from _measures(narrowed, option, signature)
 
 
 def _shared_integer_measures(
@@ -213,67 +265,56 @@ def _shared_integer_measures(
             yield from _measures(place.inner(f".{written_name(name)}", has, get), ty.INT, signature)
 
 
-# `Signature.all_values` gives one `member` for each *shape* of a type, such as `Ack(Node)` or
-# `Request(Node, int)`.  Its value has a variable from `member.bound` for each node and integer.
-
-
-def _describe_shape(member: fo.QuantifiedElement, signature: Signature) -> str:
-    _, shape, _ = next(signature.shapes(member.value))
-    # The signature writes `#` for an integer.  The values of a small range have no variable.
-    number = "int" if member.bound else str(getattr(member.value, "value", "int"))
-    return shape.replace("#", number)
-
-
-def _queue_measure(place: _Place, member: fo.QuantifiedElement, signature: Signature) -> Measure:
+def _queue_measure(place: _Place, shape: _Shape, signature: Signature) -> Measure:
     """Return the measure of the items of one shape in a list."""
     index = z3.Int("an index")  # One name suffices: `QueueMeasure` always binds or replaces it.
 
     def has_item(value: fo.Value) -> Formula:
         items = fo.as_list(value)
-        is_match = signature.equal(items.item_at(index), member.value)
-        return exists(member.bound, index >= 0, index < items.length, is_match)
+        is_match = signature.equal(items.item_at(index), shape.value)
+        return exists(shape.variables, index >= 0, index < items.length, is_match)
 
-    description = f"`{place.text}` loses {_describe_shape(member, signature)}"
+    description = f"`{place.text}` loses {shape.text}"
     return QueueMeasure(
         description, place.field, place.keys, index, partial(place.satisfies, has_item)
     )
 
 
 def _element_measures(
-    place: _Place, type_: ty.Type, member: fo.QuantifiedElement, signature: Signature
+    place: _Place, type_: ty.Type, shape: _Shape, signature: Signature
 ) -> Iterator[Measure]:
     """Return the measures of a place that holds one element of an enum or a sort."""
-    place = replace(place, keys=place.keys + member.bound)
-    shape = _describe_shape(member, signature)
-    if isinstance(type_, ty.SortType) and member.bound and not type_.symmetric:
+    place = place.for_each(shape)
+    if isinstance(type_, ty.SortType) and shape.variables and not type_.symmetric:
         # An element of an ordered sort rises if the set of the smaller ones grows.
-        return place.flags("falls", "rises", partial(signature.less, member.value))
+        return place.flags("falls", "rises", partial(signature.less, shape.value))
     return place.flags(
-        f"leaves {shape}", f"becomes {shape}", partial(signature.equal, member.value)
+        f"leaves {shape.text}", f"becomes {shape.text}", partial(signature.equal, shape.value)
     )
 
 
 def _member_measures(
-    place: _Place, type_: ty.Type, member: fo.QuantifiedElement, signature: Signature
+    place: _Place, type_: ty.Type, shape: _Shape, signature: Signature
 ) -> Iterator[Measure]:
     """Yield the measures of the keys of one shape in a set, dict or bag, and of their values."""
-    place = replace(place, keys=place.keys + member.bound)
-    shape = _describe_shape(member, signature)
-    key = member.value
+    place = place.for_each(shape)
+    key = shape.value
 
     def has_key(collection: fo.Value) -> Formula:
         if isinstance(collection, fo.MapFunction):
-            return smt.conj(member.guard, collection.has_key(key))
-        return smt.conj(member.guard, cast("fo.SetPredicate", collection).contains(key))
+            return smt.conj(shape.is_in_type, collection.has_key(key))
+        return smt.conj(shape.is_in_type, cast("fo.SetPredicate", collection).contains(key))
 
     def value_at_key(collection: fo.Value) -> fo.Value:
         return cast("fo.MapFunction", collection).value_at(key)
 
     if isinstance(type_, ty.SetType):
-        yield from replace(place, message=key).flags(f"loses {shape}", f"gains {shape}", has_key)
+        yield from replace(place, message=key).flags(
+            f"loses {shape.text}", f"gains {shape.text}", has_key
+        )
         return
-    yield from place.flags(f"loses {shape}", f"gains {shape}", has_key)
-    entry = place.inner(f"[{shape}]", has_key, value_at_key)
+    yield from place.flags(f"loses {shape.text}", f"gains {shape.text}", has_key)
+    entry = place.inner(f"[{shape.text}]", has_key, value_at_key)
     if isinstance(type_, ty.MapType):
         yield from _measures(entry, type_.value, signature)
     else:  # A bag maps each message to the number of its copies.

@@ -23,10 +23,9 @@ This module is trusted.  Every measure must guarantee that, in any infinite sequ
 steps of one model, all but finitely many steps keep it.  Otherwise a protocol that cycles could be
 proved to terminate.  A missing measure only costs a proof.
 
-A certificate stores its ranking by the measures' descriptions, and a recheck must generate the
-same formulas.  So the wording and the order of the existing measures must not change.
-
 Tests: tests/unit/proofs/test_termination_measures.py pairs protocols that end with ones that cycle.
+Certificates store the names and formulas of their measures.  tests/golden/test_released_proofs.py
+rechecks some for each of the three kinds, and fails if their wording or formulas change.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, NewType
 
 from modelcheck.ir import types as ty
 from modelcheck.proofs.first_order import values as fo
@@ -58,17 +57,18 @@ _lexicographic_pair: Final = partial(fo.Struct, "lexicographic", ("major", "mino
 
 
 class Movement(NamedTuple):
-    """What one step does to a measure.
+    """What one step does to a measure.  Neither formula implies the other."""
 
-    `is_kept` need not mean that nothing changes, nor imply `is_monotone`.  It is sound to make it
-    true of more steps, since the later entries of the ranking must then account for them.
+    shows_no_progress: Formula
+    """The step *keeps* the measure: it gets no credit here, and later measures must account for it.
+
+    It is always sound to make this true of more steps, even of some that change the field.
     """
-
-    is_kept: Formula
     is_monotone: Formula
+    """The step does not move the measure the wrong way.  It is sound to make this true of fewer."""
 
 
-_UNTOUCHED: Final = Movement(is_kept=True, is_monotone=True)
+_UNTOUCHED: Final = Movement(shows_no_progress=True, is_monotone=True)
 
 
 @frozen(eq=False)
@@ -76,7 +76,10 @@ class Measure(ABC):
     """A part of the state, with a direction in which it can move only finitely often."""
 
     description: str
-    """Its text in reports, such as "`done` gains Node".  Several measures may have the same."""
+    """Its text in reports, such as "`done` gains Node".
+
+    Certificates name it by this too.  If several have the same, the later ones get primes there.
+    """
 
     @abstractmethod
     def relate(self, system: FirstOrderSystem, step: Transition) -> Movement:
@@ -94,7 +97,7 @@ def limit_axiom(system: FirstOrderSystem) -> Formula:
         match value:
             case fo.SymbolicInt(number):
                 return z3.And(limit >= _LIMIT_FACTOR * number, limit >= -_LIMIT_FACTOR * number)
-            case fo.MapFunction(ty.SortType() as sort, _, value_at):
+            case fo.MapFunction(ty.SortType() as sort, value_at=value_at):
                 return signature.forall_values((sort,), lambda key: is_small(value_at(key)))
             case _:
                 return True
@@ -110,7 +113,15 @@ def limit_axiom(system: FirstOrderSystem) -> Formula:
 class PointwiseMeasure(Measure):
     """A flag or a number for each value of `keys`, all of which may move in only one direction.
 
-    A state is finite, so all but finitely many of the flags are false, and of the numbers 0.
+    The sets and dicts of a real state are finite, so only finitely many flags are true, and numbers
+    not 0.  Sorts are finite too, so finitely many keys are *small*: with all integers in the limit.
+
+        move              allowed if                       ends because
+        a flag falls      always                           finitely many are true
+        a flag rises      its key is small                 each such flag rises once
+        a number rises    key small, and old <= limit      each such number passes the limit
+        a number falls    old > 0                          finitely many are positive
+                          or key small, and old >= -limit  each such number passes -limit
     """
 
     field: str
@@ -130,9 +141,7 @@ class PointwiseMeasure(Measure):
         if before is after:  # A step shares the values of the fields that it does not write.
             return _UNTOUCHED
         old, new, limit = self.read(before), self.read(after), z3.Int(_LIMIT)
-        # Finitely many flags are true and numbers positive, so they may fall at any key.  Any other
-        # move needs a key and an old value within the limit, of which there are finitely many.
-        # Without that, a `set[int]` could gain 0, 1, 2 and so on forever.
+        # Without this, a `set[int]` could gain 0, 1, 2 and so on forever.
         has_small_keys = smt.conj_all(
             z3.And(-limit <= key, key <= limit) for key in self.keys if z3.is_int(key)
         )
@@ -146,14 +155,26 @@ class PointwiseMeasure(Measure):
             )
         is_same = old == new if self.is_number else smt.iff(old, new)
         return Movement(
-            is_kept=forall(self.keys, True, is_same),
-            is_monotone=forall(self.keys, True, smt.disj(is_same, may_move)),
+            shows_no_progress=self._for_all_keys(is_same),
+            is_monotone=self._for_all_keys(smt.disj(is_same, may_move)),
         )
+
+    def _for_all_keys(self, formula: Formula) -> Formula:
+        return forall(self.keys, premise=True, formula=formula)
 
 
 @frozen(eq=False)
 class QueueMeasure(Measure):
-    """The number of items of one shape, such as `Request(Node)`, in some lists.  It falls."""
+    """The number of items of one shape, such as `Request(Node)`, in some lists.  It falls.
+
+    The formulas cannot count, so they recognise only a removal at the head as progress:
+
+        before            after             monotone    progress
+        [Request, Ack]    [Ack]             yes         yes
+        [Ack, Request]    [Request]         yes         no
+        [Ack, Request]    [Ack]             yes         no, although the number falls
+        [Ack]             [Ack, Request]    no          no
+    """
 
     field: str
     keys: tuple[Term, ...]
@@ -174,13 +195,12 @@ class QueueMeasure(Measure):
             smt.Substitution([(index, position)])(old) for position in (z3.IntVal(0), index + 1)
         )
         # The items stay in place, or all shift towards the head.  Either way they map one-to-one to
-        # old ones, so their number cannot rise.  It falls if one is shifted out at the head.  Any
-        # other step may safely count as keeping the measure.
-        # `forall(variables, premise, conclusion)` is a quantified implication.
-        stays, shifts = forall([index], new, old), forall([index], new, was_one_later)
+        # old ones, so their number cannot rise.  It falls if one is shifted out at the head.
+        stays = forall([index], premise=new, formula=old)
+        shifts = forall([index], premise=new, formula=was_one_later)
         return Movement(
-            is_kept=forall(self.keys, was_at_head, smt.neg(shifts)),
-            is_monotone=forall(self.keys, True, smt.disj(stays, shifts)),
+            shows_no_progress=forall(self.keys, premise=was_at_head, formula=smt.neg(shifts)),
+            is_monotone=forall(self.keys, premise=True, formula=smt.disj(stays, shifts)),
         )
 
 
@@ -224,7 +244,7 @@ class MultisetMeasure(Measure):
             # A count in a `Counter` may fall below 0 forever, so that must not justify a gain.
             is_lost = smt.conj(new < old, old > 0)
             rank = _lexicographic_pair((level, fo.SymbolicInt(position)))
-            kept.append(forall(copies.keys, smt.disj(new > old, is_lost), False))
+            kept.append(forall(copies.keys, premise=smt.disj(new > old, is_lost), formula=False))
             gains.append(_Change(copies.keys, new > old, rank))
             # A loss is quantified inside a gain, so it needs variables of its own.
             lost_keys = [z3.Const(f"the lost {key}", key.sort()) for key in copies.keys]
@@ -236,44 +256,47 @@ class MultisetMeasure(Measure):
                 exists(loss.keys, loss.happens, system.signature.less(loss.rank, gain.rank))
                 for loss in losses
             )
-            justified.append(forall(gain.keys, gain.happens, replaces_earlier))
-        return Movement(is_kept=smt.conj_all(kept), is_monotone=smt.conj_all(justified))
+            justified.append(forall(gain.keys, premise=gain.happens, formula=replaces_earlier))
+        return Movement(shows_no_progress=smt.conj_all(kept), is_monotone=smt.conj_all(justified))
+
+
+_LevelKind = NewType("_LevelKind", str)
+"""Such as "a lower `ttl`, within a bound".  Levels of one kind have one type, to be comparable."""
 
 
 def multiset_measures(measures: Sequence[Measure], signature: Signature) -> list[MultisetMeasure]:
     """Return for each kind of level a measure of all shapes that have it, and one of each alone."""
-    groups: dict[str, list[_LevelledMessages]] = {}
+    groups: dict[_LevelKind, list[_LevelledMessages]] = {}
     for copies in measures:
         # The rising measure of a shape reads the same copies as the falling one.
         if isinstance(copies, PointwiseMeasure) and not copies.rises:
             # "value" names a message that is not a record.  A `message` of `None` has no levels.
-            for text, level in _levels("value", copies.message, siblings={}, signature=signature):
-                group = groups.setdefault(f"messages give way to ones with {text}", [])
-                group.append(_LevelledMessages(copies, level))
+            for kind, level in _levels("value", copies.message, siblings={}, signature=signature):
+                groups.setdefault(kind, []).append(_LevelledMessages(copies, level))
     together, alone = list[MultisetMeasure](), list[MultisetMeasure]()
-    for description, group in groups.items():
+    for kind, group in groups.items():
+        description = f"messages give way to ones with {kind}"
         together.append(MultisetMeasure(description, group))
         if len(group) > 1:
             alone += (MultisetMeasure(description, [shape]) for shape in group)
-    return together + alone
+    return together + alone  # The first with a description has it as its name, without primes.
 
 
 def _levels(
     name: str, part: fo.Value | None, siblings: Mapping[str, fo.Value], signature: Signature
-) -> Iterator[tuple[str, fo.Value]]:
-    """Yield the text and value of each level that the attribute `name` of a message may give.
+) -> Iterator[tuple[_LevelKind, fo.Value]]:
+    """Yield the kind and value of each level that the attribute `name` of a message may give.
 
-    `part` is its value, and `siblings` are all attributes of the same record.  Levels with the same
-    text are compared with each other, so they must have the same type.
+    `part` is its value, and `siblings` are all attributes of the same record.
     """
-    if isinstance(part, fo.Struct):
+    if isinstance(part, fo.Struct):  # a record or tuple
         attributes = dict(zip(part.names, part.parts, strict=True))
         for attribute, value in attributes.items():
             yield from _levels(attribute, value, attributes, signature)
     elif isinstance(part, fo.SymbolicInt):
         for way, level in (("higher", part.value), ("lower", -part.value)):
             capped = fo.ite_number(level < z3.Int(_LIMIT), level, z3.Int(_LIMIT))
-            yield f"a {way} `{name}`, within a bound", fo.SymbolicInt(capped)
+            yield _LevelKind(f"a {way} `{name}`, within a bound"), fo.SymbolicInt(capped)
     elif isinstance(part, fo.SortElement):
         sort = signature.open_sorts[str(part.term.sort())]
         if sort.symmetric:  # It has no order.
@@ -285,7 +308,5 @@ def _levels(
             if isinstance(end, fo.SortElement) and end.term.sort() == part.term.sort():
                 has_wrapped = fo.SymbolicBool(smt.neg(signature.less(end, part)))
                 way = "" if end is part else f", on the ring towards `{end_name}`"
-                yield (
-                    f"a later {sort.name} as `{name}`{way}",
-                    _lexicographic_pair((has_wrapped, part)),
-                )
+                kind = _LevelKind(f"a later {sort.name} as `{name}`{way}")
+                yield kind, _lexicographic_pair((has_wrapped, part))

@@ -161,7 +161,9 @@ class RankingSearch:
         return {
             step: (*kept, measure)
             for step, kept in self._open.items()
-            if not self._proves(self._relate(measure, step).is_kept, step, kept, lemmas=())
+            if not self._proves(
+                self._relate(measure, step).shows_no_progress, step, kept, lemmas=()
+            )
         }
 
     def _prove_ended(self, step: Transition, kept: _Names, lemmas: _Names) -> bool:
@@ -173,6 +175,6 @@ class RankingSearch:
     def _proves(self, goal: Formula, step: Transition, kept: _Names, lemmas: _Names) -> bool:
         """Return whether z3 proves `goal` of a step that keeps the measures `kept`."""
         self._deadline.check_cancelled()
-        keeps_measures = (self._relate(name, step).is_kept for name in kept)
+        keeps_measures = (self._relate(name, step).shows_no_progress for name in kept)
         formulas = (*self._given, step.enabled, *keeps_measures, neg(goal))
         return goal is True or self._refuter.unsat_core(formulas, lemmas, _ATTEMPTS) is not None

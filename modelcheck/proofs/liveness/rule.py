@@ -31,20 +31,16 @@ is `eventually(p in done)`, and the ranking is ["`done` gains Node", "work"].  T
 An action that removes a node from `done` would fail its `respects` query.  If `work` were not fair,
 every state would be a resting state, and the last query would fail.
 
-This module is trusted, and must keep three things true.
+This module is trusted, but its `LivenessHints` are not: a wrong hint makes a query fail, or is
+ignored.  It needs one thing from each of its neighbours, and `test_a_trap_is_not_proved` in
+tests/cli/test_prove_liveness.py has false claims that depend on it:
 
-- Any `LivenessHints` are sound.  They come from a search or a certificate, so a wrong hint must
-  make a query fail, or be ignored.
-- An action that is encoded as enabled really is.  Extra steps do no harm to 1 to 3, but 4 *assumes*
-  that the fair actions are disabled.  `enabledness` has the argument.  Fairness for which it
-  does not work is ignored, which only adds behaviours.  So are constraints, and strong fairness
-  counts as weak.  As in safety proofs, a field may exceed a bound that was dropped.
-- The queries keep their names, and are encoded in the same order.  A recheck generates them again
-  for a stored certificate.  Every call that encodes anything in `system`, even an equality, may
-  number new symbols from one counter.  So encode a new query after all others.
-  tests/golden/test_released_proofs.py rechecks the certificates of earlier releases.
+    module             guarantee                                          such a case
+    measures           monotone steps make progress only finitely often   `counter_rises`
+    loop_iterations    no path after which a loop repeats is left out     `endless_outer_loop`
+    enabledness        an action that is encoded as enabled really is     `guard_after_loop`
+    conditions         no pending state or escaping step is left out      `withdrawn`
 
-Tests: tests/cli/test_prove_liveness.py has false claims that the safeguards must reject, and
 tests/differential/proofs/test_liveness_proofs_agree.py compares the rule with explicit search.
 """
 
@@ -159,16 +155,21 @@ class _Collected:
     cardinalities: dict[str, CardinalityDefinition] = field(default_factory=dict)
     """The definitions of the sizes of sets that occur in the queries."""
     for_cross_check: dict[tuple[str, bool], Formula] = field(default_factory=dict)
-    """Formulas that the cross-check compares with states of the Python class.  No query uses them.
-
-    `(claim, False)` says that the claim is pending, and `(claim, True)` that it is not.
-    `(action, False)` says that a fair action is disabled.
-    """
+    """Formulas that the cross-check compares with states of the Python class."""
 
     def register(self, axioms: Formula, cardinalities: Mapping[str, CardinalityDefinition]) -> None:
         """Note what a newly encoded formula rests on.  Its query must still assume the `axioms`."""
         self.axioms.append(axioms)
         self.cardinalities.update(cardinalities)
+
+    def note_claim(self, claim: str, *, is_pending: Formula, is_satisfied: Formula) -> None:
+        """Tell the cross-check when a claim is false, and when true, if the state stays forever."""
+        self.for_cross_check[claim, False] = is_pending
+        self.for_cross_check[claim, True] = is_satisfied
+
+    def note_fair_action(self, action: str, *, is_disabled: Formula) -> None:
+        """Tell the cross-check when it is false that an action can change the state."""
+        self.for_cross_check[action, False] = is_disabled
 
 
 @frozen(eq=False)
@@ -209,19 +210,21 @@ class Rule:
     """The parameters of fair actions that have more values in `system` than in `original`."""
 
     def extend(self, safety: VerificationConditions, hints: LivenessHints) -> ExtendedConditions:
-        """Add the queries of `hints.claims`.  The last of each is that about the resting states.
+        """Return `safety`, which was encoded from `system`, plus the queries of `hints.claims`.
 
-        `safety` must have been encoded from `system`, and is not changed.  For a certificate,
-        nothing else may have been encoded since then, not even `measures`.
+        A recheck compares the name and text of each query with the certificate, and symbols are
+        numbered as they are encoded.  So it needs a `system` that has encoded only `safety`, and
+        the steps below in their order: encode a new kind of query after them all.
+        tests/golden/test_released_proofs.py fails if a stored query changes.
         """
         collected = _Collected()
-        ranking = tuple(self._resolve_ranking(hints.ranking))
-        # `EVALUATION` is the built-in claim that nothing raises or exceeds a bound: premise 3.
-        # A query with a `raiser` asks whether another claim raises, which does not matter here.
-        errors = [query for query in safety.queries[EVALUATION] if query.raiser is None]
-        # The prover knows a query by its identity, so it solves these once for all claims.
-        shared = (*self._ranking_queries(ranking, hints), *self._loop_queries(collected), *errors)
+        measures = self.measures  # The first use declares their variables.
+        ranking = tuple(self._resolve_ranking(hints.ranking, measures))
+        ranking_queries = self._ranking_queries(ranking, hints)
+        loop_queries = self._loop_queries(collected)
         resting = self._resting_states(hints, collected)
+        # All claims get the same objects, so that the prover solves each only once.
+        shared = (*ranking_queries, *loop_queries, *_step_error_queries(safety))
         unsupported: dict[str, str] = {}
         queries = dict(safety.queries)
         for name in hints.claims:
@@ -257,9 +260,10 @@ class Rule:
 
     # --- Premises 1 and 2: termination
 
-    def _resolve_ranking(self, names: Sequence[str]) -> Iterator[tuple[str, RankingEntry]]:
-        """Look up the names of a stored ranking, and skip the unknown ones."""
-        measures = self.measures
+    def _resolve_ranking(
+        self, names: Sequence[str], measures: Mapping[str, Measure]
+    ) -> Iterator[tuple[str, RankingEntry]]:
+        """Look up the names of a stored ranking, and skip the unknown ones.  Encodes nothing."""
         actions = {step.action for step in self.system.transitions}
         for name in names:
             if name in actions:
@@ -267,29 +271,28 @@ class Rule:
             elif name in measures:
                 yield name, measures[name]
 
-    def _ranking_queries(self, ranking: _Ranking, hints: LivenessHints) -> Iterator[Query]:
-        """Yield the queries of each step.  One that the ranking omits comes after all measures."""
+    def _ranking_queries(self, ranking: _Ranking, hints: LivenessHints) -> list[Query]:
+        """Return the queries of each step.  One that the ranking omits comes after all measures."""
         # A number may rise only up to the *limit*, a symbol that exceeds the model's constants.
         has_large_limit = limit_axiom(self.system)
+        queries: list[Query] = []
         for step in self.system.transitions:
             premise = [has_large_limit, step.enabled]
             for name, entry in ranking:
                 if isinstance(entry, Measure):
-                    is_kept, is_monotone = entry.relate(self.system, step)
+                    shows_no_progress, is_monotone = entry.relate(self.system, step)
                     if is_monotone is not True:
-                        label = f"respects {name}"
-                        yield _query(
-                            QueryKind.RESPECTS_MEASURE, step, label, premise, smt.neg(is_monotone)
-                        )
-                    premise.append(is_kept)
+                        kind, failure = QueryKind.RESPECTS_MEASURE, smt.neg(is_monotone)
+                        queries.append(_query(kind, step, f"respects {name}", premise, failure))
+                    premise.append(shows_no_progress)  # Progress here excuses all that follows.
                 elif entry.action == step.action:
                     break
             stutters = self.is_unchanged(step.after.fields)
-            yield _query(QueryKind.ENDS, step, "ends", premise, smt.neg(stutters))
+            queries.append(_query(QueryKind.ENDS, step, "ends", premise, smt.neg(stutters)))
             if step.action in hints.never_stutter:
-                yield _query(
-                    QueryKind.NEVER_STUTTERS, step, "never stutters", [step.enabled], stutters
-                )
+                kind = QueryKind.NEVER_STUTTERS
+                queries.append(_query(kind, step, "never stutters", [step.enabled], stutters))
+        return queries
 
     def _loop_queries(self, collected: _Collected) -> list[Query]:
         """Return a query for each split `while`.  A `for` ends, since its items are fixed."""
@@ -339,11 +342,14 @@ class Rule:
         pending_query = partial(_claim_query, QueryKind.HOLDS_AT_REST, None, DERIVATION)
         # This query is never solved.  It lacks `at_rest`, which the cross-check tests separately.
         anywhere = pending_query([is_visible], not_pending)
-        collected.for_cross_check[name, False] = smt.conj(*anywhere.premise, anywhere.failure)
-        collected.for_cross_check[name, True] = smt.conj(
-            *anywhere.premise, smt.neg(anywhere.failure)
+        collected.note_claim(
+            name,
+            is_pending=smt.conj(*anywhere.premise, anywhere.failure),
+            is_satisfied=smt.conj(*anywhere.premise, smt.neg(anywhere.failure)),
         )
-        return [*queries, pending_query([is_visible, *at_rest], not_pending)]
+        # This comes last, so that if it fails, `diagnosis` can report that termination is proved.
+        holds_at_rest = pending_query([is_visible, *at_rest], not_pending)
+        return [*queries, holds_at_rest]
 
     def _encode_conditions(
         self, name: str, role: ir.ConditionRole, state: SymbolicState, collected: _Collected
@@ -362,6 +368,9 @@ class Rule:
 
         Fairness is for each tuple of arguments, so at rest an action is disabled for all of them.
         Fairness must be the same at every size, which `analyse_unbounded_sorts` checks.
+
+        To assume less only adds behaviours.  So fairness without an encoding is ignored, as are
+        constraints and the bounds that the proof has dropped, and strong fairness counts as weak.
         """
         formulas: list[Formula] = []
         assumed: list[str] = []
@@ -379,10 +388,15 @@ class Rule:
                 collected.register(axioms, cardinalities={})  # `enabledness` has added these.
                 assumed.append(action.name)
                 formulas += axioms, smt.neg(is_enabled)
-                collected.for_cross_check[action.name, False] = smt.conj(
-                    axioms, smt.neg(is_enabled)
-                )
+                is_disabled = smt.conj(axioms, smt.neg(is_enabled))
+                collected.note_fair_action(action.name, is_disabled=is_disabled)
         return _RestingStates(formulas, tuple(assumed), ignored)
+
+
+def _step_error_queries(safety: VerificationConditions) -> list[Query]:
+    """Return premise 3 for the steps, from the built-in claim that nothing raises or overflows."""
+    # A query with a `raiser` asks whether another claim raises, which does not matter here.
+    return [query for query in safety.queries[EVALUATION] if query.raiser is None]
 
 
 def _claim_query(

@@ -8,32 +8,29 @@ has values in `0..2`.  An induction assumes the bounds in its pre-state, so a pr
 needs them in terms of `N`.  `symbolic_parameters` therefore calls `field_bounds`, which walks the
 annotation and the type together.  Here it returns `MapBounds(IntBounds(0, N + -1))`.
 
-Only a *counter* may have symbolic bounds: an integer, or a dict or record of counters.  Every other
-dependence on a parameter raises MC344.  None may be overlooked, for the proof would then take the
-bound of one size for that of all.  Bounds also come from the record classes in the type, which the
-annotation need not name: it may be missing, or name a base class.  So those are always searched.
+An annotation is *dependent* if it mentions a parameter of `--for-all`, even through constants,
+aliases or classes, and *concrete* otherwise.  Only a *counter* may have dependent bounds: an
+integer, or a dict or record of counters.  Every other dependence raises MC344, as does a dependent
+annotation of an unknown form.  Each part of the type goes to one of three methods:
 
-To keep that true, each part of the type must reach one of three methods, unless it is refused:
-
-    extract              follows an annotation that depends on a parameter, if it knows the form
+    extract              follows a dependent annotation
     _implied_bounds      follows the type alone, and goes back to `extract` at a record's class
     _require_concrete    takes a part that is no counter, such as a key, and searches its records
 
-An annotation is *dependent* if it mentions a parameter of `--for-all`, even through constants,
-aliases or classes, and *concrete* otherwise.  Only top-level classes and their directly named bases
-are searched.  That relies on `dependency_analysis`, which refuses (MC343) a dependent class that is
-defined under an `if`, or that inherits through an assignment such as `Alias = Base`.
+An overlooked dependence would take the bound of one size for that of all.  As a second defence,
+`prove/preparation/uniformity.py` compiles the spec at a few other sizes, and refuses it if a bound
+has changed that is not symbolic here.
 
-`has_outdated_bounds` turns off the searches that release 0.3.0 lacked.  It only serves to recognise
-the certificates of that release, and no obligation that is built with it is ever checked.
-
-Tests: `tests/unit/proofs/test_symbolic_parameters.py`.
+Tests: `tests/verdicts/test_declared_sizes.py` tests each defence without the other.  A new way to
+declare a bound needs a row in `test_a_bound_is_symbolic_wherever_it_is_declared`, or else in
+`test_a_bound_that_cannot_be_symbolic_is_refused`.  `tests/errors/cases/parametric/MC344.py` has the
+messages, and `tests/unit/proofs/test_symbolic_parameters.py` the values of the bounds.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, Literal, TypeAlias, get_args
 
 from annotated_types import Ge, Gt, Interval, Le, Lt
@@ -86,8 +83,9 @@ def field_bounds(
 
     Raises: `LoweringError` (MC344) if they are symbolic and the field is not a counter.
     """
-    extractor = _BoundsExtractor(spec, field, dependencies)
-    if annotation is None and not spec.file.has_outdated_bounds:
+    extractor_class = _OutdatedExtractor if spec.file.has_outdated_bounds else _BoundsExtractor
+    extractor = extractor_class(spec, field, dependencies)
+    if annotation is None:
         annotation = extractor.annotation_in_methods()
     return extractor.extract(annotation, field.type)
 
@@ -99,15 +97,27 @@ def record_annotations(
     for record in (part for part in nested_types(type_) if isinstance(part, RecordType)):
         for name, node in dependencies.classes.items():
             cls = spec.file.namespace.get(name)
-            # The type of a `TypedDict` does not name its class, so any with these keys counts.
-            keys = {*getattr(cls, "__required_keys__", ()), *getattr(cls, "__optional_keys__", ())}
-            has_its_keys = is_dict_record(record) and keys >= {key for key, _ in record.fields}
-            if has_its_keys or spec.classes.get(record.name) is cls:
+            if spec.classes.get(record.name) is cls or _may_be_typed_dict_of(record, cls):
                 yield from (annotation for _, annotation in _declarations(node, dependencies))
 
 
+def _may_be_typed_dict_of(record: RecordType, cls: object) -> bool:
+    """Return whether `record` is a dict, and `cls` declares all its keys.
+
+    The type of `{"n": 0}` names no class, so every `TypedDict` with the key `n` counts.  A wrong
+    match can only refuse a spec.
+    """
+    declared_keys = {*getattr(cls, "__required_keys__", ()), *getattr(cls, "__optional_keys__", ())}
+    record_keys = {key for key, _ in record.fields}
+    return is_dict_record(record) and record_keys <= declared_keys
+
+
 def _declarations(cls: ast.ClassDef, dependencies: Dependencies) -> Iterator[tuple[str, ast.expr]]:
-    """Yield the annotations of a record class and its bases, each with its field."""
+    """Yield the annotations of a record class and its bases, each with its field.
+
+    Top-level classes and directly named bases suffice: `dependency_analysis` refuses (MC343) a
+    dependent class under an `if`, or one that inherits through an assignment like `Alias = Base`.
+    """
     yield from field_annotations(cls)
     for node in ast.walk(cls):
         if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Attribute):
@@ -163,16 +173,19 @@ class _BoundsExtractor:
             ):
                 return self._annotated_bounds(base, metadata, type_)
             case ast.Subscript(head, ast.Tuple([key, value])), MapType() if self._is_class(head):
-                # A sort of symbolic size is dependent, but has no integer bound that could be lost.
-                is_sort = unqualified_name(key) in self.dependencies.arithmetic.sorts
-                if self.dependencies.parameters_in(key) and not is_sort:
-                    raise LoweringError(
-                        self._error(f"its key type `{ast.unparse(key)}` {self._depends(key)}")
-                    )
-                self._require_concrete(type_.key)
-                return MapBounds(self.extract(value, type_.value))
+                return self._dict_bounds(key, value, type_)
             case _:
                 raise LoweringError(self._error(f"`{ast.unparse(node)}` {self._depends(node)}"))
+
+    def _dict_bounds(self, key: ast.expr, value: ast.expr, type_: MapType) -> MapBounds:
+        """Return the bounds of `dict[key, value]`.  Only those of the values may be dependent."""
+        # A sort of symbolic size is dependent, but has no integer bound that could be lost.
+        is_sort = unqualified_name(key) in self.dependencies.arithmetic.sorts
+        if self.dependencies.parameters_in(key) and not is_sort:
+            reason = f"its key type `{ast.unparse(key)}` {self._depends(key)}"
+            raise LoweringError(self._error(reason))
+        self._require_concrete(type_.key)
+        return MapBounds(self.extract(value, type_.value))
 
     def _implied_bounds(self, type_: Type) -> Bounds:
         """Return the bounds of a type in which only record classes can depend on a parameter."""
@@ -183,19 +196,20 @@ class _BoundsExtractor:
             case MapType(key, value):
                 self._require_concrete(key)
                 return MapBounds(self._implied_bounds(value))
-            case RecordType(fields=fields):
-                if not self.spec.file.has_outdated_bounds:
-                    if cls := self._class_of(type_):
-                        return self._record_bounds(cls, type_)
-                    # The class of a `TypedDict` is unknown, so no candidate may be dependent.
-                    if is_dict_record(type_):
-                        self._require_concrete(type_)
-                return RecordBounds(
-                    tuple((key, self._implied_bounds(part)) for key, part in fields)
-                )
+            case RecordType():
+                return self._implied_record_bounds(type_)
             case _:
                 self._require_concrete(type_)
                 return NoSymbolicBounds()
+
+    def _implied_record_bounds(self, record: RecordType) -> Bounds:
+        """Search the record's own class: the field may have no annotation, or name only a base."""
+        if cls := self._class_of(record):
+            return self._record_bounds(cls, record)
+        # The class of a `TypedDict` is unknown, so no candidate may be dependent.
+        if is_dict_record(record):
+            self._require_concrete(record)
+        return self._attribute_bounds(record, annotations={})
 
     def _is_class(self, head: ast.expr) -> bool:
         """Return whether `head` is no generic alias, which could add bounds to its arguments."""
@@ -219,11 +233,20 @@ class _BoundsExtractor:
             raise LoweringError(self._error(reason))
 
     def _record_bounds(self, node: ast.ClassDef, type_: RecordType) -> Bounds:
-        """Return a record's bounds.  An annotation in its own class body overrides all others."""
+        """Return the bounds of a record whose class is defined by `node`."""
+        return self._attribute_bounds(type_, self._attribute_annotations(node, type_))
+
+    def _attribute_bounds(self, type_: RecordType, annotations: Mapping[str, ast.expr]) -> Bounds:
+        return RecordBounds(
+            tuple((name, self.extract(annotations.get(name), part)) for name, part in type_.fields)
+        )
+
+    def _attribute_annotations(self, node: ast.ClassDef, type_: RecordType) -> dict[str, ast.expr]:
+        """Return the annotations by attribute.  One in the class body overrides the rest."""
         annotations = dict(field_annotations(node))
         declarations = [*_declarations(node, self.dependencies)]
         for name, _ in type_.fields:
-            if name in annotations or self.spec.file.has_outdated_bounds:
+            if name in annotations:
                 continue
             # The attribute is declared in a base class, or in a method such as `__init__`.
             candidates = [annotation for key, annotation in declarations if key == name]
@@ -231,29 +254,36 @@ class _BoundsExtractor:
                 annotations[name] = candidates[0]
             else:  # its bounds may come from any of them
                 self._reject_dependent(candidates)
-        return RecordBounds(
-            tuple((name, self.extract(annotations.get(name), part)) for name, part in type_.fields)
-        )
+        return annotations
 
     def _annotated_bounds(self, base: ast.expr, metadata: list[ast.expr], type_: Type) -> Bounds:
-        """Return the bounds of `Annotated[base, *metadata]`, of which some part is dependent."""
-        is_concrete = not any(self.dependencies.parameters_in(item) for item in metadata)
-        is_partly_concrete = is_concrete or not self.dependencies.parameters_in(base)
-        if is_partly_concrete and isinstance(type_, IntType) and unqualified_name(base) != "int":
-            # As in `Annotated[Small, Le(N)]`, where the alias `Small` may have a bound of its own.
-            # Both apply, and which is tighter depends on the parameters.  If both are dependent,
-            # the `match` below refuses the field.
+        """Return the bounds of `Annotated[base, *metadata]`, of which some part is dependent.
+
+        With an alias `Small` for a concrete range, and `Count` for a dependent one:
+
+            Annotated[int, Le(N)]                  the bounds in the metadata
+            Annotated[dict[Side, Count], "note"]   the bounds of the base
+            Annotated[Small, Le(N)]                refused: which bound is tighter depends on `N`
+            Annotated[Count, Le(3)]                refused likewise
+            Annotated[Count, Le(N)]                refused by the last `case`
+        """
+        is_base_dependent = bool(self.dependencies.parameters_in(base))
+        is_metadata_dependent = any(self.dependencies.parameters_in(item) for item in metadata)
+        are_both_dependent = is_base_dependent and is_metadata_dependent
+        is_integer_alias = isinstance(type_, IntType) and unqualified_name(base) != "int"
+        if is_integer_alias and not are_both_dependent:
             raise LoweringError(self._error(f"`{ast.unparse(base)}` already has bounds"))
-        if is_concrete:
+        if not is_metadata_dependent:
             return self.extract(base, type_)
         depends = self._depends(*metadata)
+        # A proof may tell the compiler to leave out of the types the bounds that it cannot prove.
+        were_bounds_dropped = bool(self.spec.file.unproved_bounds)
         match type_:
-            case IntType(None, None) if not self.spec.file.unproved_bounds:
+            case IntType(low=None, high=None) if not were_bounds_dropped:
                 # The annotation has a bound that the type lacks.  Only a check in the steps can
-                # then enforce it, with its value at the declared size.  With `unproved_bounds`, the
-                # lack is expected: a proof has told the compiler to ignore some bounds.
+                # then enforce it, with its value at the declared size.
                 raise LoweringError(self._error(f"`{ast.unparse(metadata[0])}` {depends}"))
-            case IntType() if not self.dependencies.parameters_in(base):
+            case IntType() if not is_base_dependent:
                 return self._interval_bounds(metadata)
             case ListType():
                 raise LoweringError(self._error(f"the length of the list {depends}"))
@@ -299,6 +329,23 @@ class _BoundsExtractor:
 
     def _depends(self, *nodes: ast.expr) -> str:
         return f"depends on {format_names(self.dependencies.parameters_in(*nodes))}"
+
+
+class _OutdatedExtractor(_BoundsExtractor):
+    """Omits the searches that release 0.3.0 lacked, only to recognise its certificates.
+
+    Nothing is ever proved from these bounds.  Tests: `tests/golden/test_released_sizes.py`.
+    """
+
+    def annotation_in_methods(self) -> ast.expr | None:
+        return None
+
+    def _implied_record_bounds(self, record: RecordType) -> Bounds:
+        return self._attribute_bounds(record, annotations={})
+
+    def _attribute_annotations(self, node: ast.ClassDef, type_: RecordType) -> dict[str, ast.expr]:
+        del type_
+        return dict(field_annotations(node))
 
 
 def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:

@@ -24,14 +24,9 @@ Such a body maps `s` to `s | body(empty)`, and whether it raises does not depend
 loop adds the union of these *deltas*.  The same holds for a list and `+`.  The result is made of
 comprehensions, which the encoding iterates over without knowing their order.
 
-The names that are bound here start with a dot.  No expression of the spec has such a free
-variable, and neither has the result of a rewrite, so nested rewrites capture nothing.
-
-A certificate records only whether this pass ran, and a recheck runs it again.  So to rewrite more
-loops, even by raising `_MAX_UNROLLED`, changes the formulas of stored proofs that have such loops.
-
-Tests: `tests/differential/proofs/test_loop_elimination.py` for the rewrites, and
-`tests/unit/proofs/test_handler_results.py` for the proofs.
+Tests: `tests/differential/proofs/test_loop_elimination.py` runs each body in `ELIMINATED` with and
+without the rewrites, and compares successors and errors.  Those in `SPLIT` must stay loops.
+`tests/unit/proofs/test_handler_results.py` has the proofs.
 """
 
 from __future__ import annotations
@@ -58,18 +53,22 @@ from modelcheck.source.span import Span
 _MAX_UNROLLED: Final = 4
 """The formulas may grow exponentially with the number of iterations."""
 
-_Fields: TypeAlias = tuple[str | int, ...]
-"""The names and indexes that lead into nested records and tuples."""
+_Selectors: TypeAlias = tuple[str | int, ...]
+"""For unrolling: the way to a list within a value.  `("out", 1)` stands for `value.out[1]`."""
 
-_Lengths: TypeAlias = Mapping[str, Callable[[_Fields], float]]
-"""The `_max_length` of each local in scope, as a function of the path to a list within it.
+_Lengths: TypeAlias = Mapping[str, Callable[[_Selectors], float]]
+"""The `_max_length` of each local in scope, as a function of the way to a list within it.
 
 A handler may return `(messages, deliveries)`, of which only the second has a greatest length.
 """
 
 
 def eliminate_loops(normal: NormalModule) -> NormalModule:
-    """Rewrite those loops of the actions that have no encoding, as far as possible."""
+    """Rewrite those loops of the actions that have no encoding, as far as possible.
+
+    A certificate records only whether this pass ran, and a recheck runs it again.  So to rewrite
+    more loops, even by raising `_MAX_UNROLLED`, add an option that old certificates lack.
+    """
     return replace(normal, actions=tuple(map(_rewrite_action, normal.actions)))
 
 
@@ -81,7 +80,8 @@ def has_eliminable_loops(normal: NormalModule) -> bool:
 def dependent_loops(*roots: Node) -> set[Span]:
     """Return the spans of the loops that have no encoding.
 
-    `loop_splitting` finds their statements by these, so a `Fold` that stays must keep its span.
+    A `Fold` has the span of its `for` statement, by which `loop_splitting` finds that statement.
+    `_rewrite` replaces only the children of a loop that stays, so its span is kept.
     """
     return {
         node.span for node in walk(*roots) if isinstance(node, ex.Fold) and not is_parallel(node)
@@ -118,9 +118,8 @@ def _rewrite(lengths: _Lengths, node: Node) -> Node:
     rewritten = replace_children(node, partial(_rewrite, inner))
     match rewritten:
         case ex.Fold() if dependent_loops(node):
-            # `growing_collections` understands inner loops only as they were written.
-            original = cast("ex.Fold", node)
-            return _unroll(rewritten, lengths) or _reduce(rewritten, original) or rewritten
+            as_written = cast("ex.Fold", node)
+            return _unroll(rewritten, lengths) or _reduce(rewritten, as_written) or rewritten
         case ex.Concat(start, ex.ListComprehension(item, (generator,)), type_):
             # This is the normal form of `for x in out: log.append(x)`, whose order matters.
             loop = _appending_loop(start, item, generator, type_)
@@ -130,6 +129,15 @@ def _rewrite(lengths: _Lengths, node: Node) -> Node:
             return rewritten
         case _:
             return rewritten
+
+
+def _temporary(name: str, type_: ty.Type) -> ex.Local:
+    """Return a variable for a rewrite to bind, by `_let`, `_for_each` or as an accumulator.
+
+    Its name starts with a dot.  No expression of the spec has such a free variable, and neither has
+    the result of a rewrite, so nested rewrites capture nothing.
+    """
+    return ex.Local(f".{name}", type_)
 
 
 def _let(names: Sequence[str], values: Iterable[Expr], body: Expr) -> Expr:
@@ -154,7 +162,7 @@ def _parts(whole: Expr) -> list[Expr]:
 # --- Unrolling.
 
 
-def _unknown_length(_path: _Fields) -> float:
+def _unknown_length(_selectors: _Selectors) -> float:
     return inf
 
 
@@ -164,8 +172,8 @@ def _with_local(lengths: _Lengths, name: str, value: Expr) -> _Lengths:
     return {**lengths, name: cache(partial(_max_length, value, lengths))}
 
 
-def _max_length(expr: Expr, lengths: _Lengths, path: _Fields = ()) -> float:
-    """Bound the length of the list to which `path` leads through records and tuples.
+def _max_length(expr: Expr, lengths: _Lengths, selectors: _Selectors = ()) -> float:
+    """Bound the length of the list to which `selectors` lead through records and tuples.
 
     The result is `inf` if no bound is known.  One that is too small would drop iterations.
     Types are not consulted: only the bounds of fields are checked, and only after the step.
@@ -178,27 +186,30 @@ def _max_length(expr: Expr, lengths: _Lengths, path: _Fields = ()) -> float:
         case ex.Concat(left, right):
             return _max_length(left, lengths) + _max_length(right, lengths)
         case ex.Conditional(_, then, otherwise):
-            return max(_max_length(then, lengths, path), _max_length(otherwise, lengths, path))
+            return max(
+                _max_length(then, lengths, selectors), _max_length(otherwise, lengths, selectors)
+            )
         case ex.Narrow(operand) | ex.Convert(operand, ty.ListType()):
-            return _max_length(operand, lengths, path)
+            return _max_length(operand, lengths, selectors)
         case ex.Local(name) if name in lengths:
-            return lengths[name](path)
+            return lengths[name](selectors)
         case ex.Let(name, value, body):
-            return _max_length(body, _with_local(lengths, name, value), path)
+            return _max_length(body, _with_local(lengths, name, value), selectors)
         case ex.Attribute(operand, step) | ex.TupleItem(operand, step):
-            return _max_length(operand, lengths, (step, *path))
-        case ex.MakeRecord(values, record) if path:
-            field = dict(zip(dict(record.fields), values, strict=True)).get(str(path[0]))
-            return _max_length(field, lengths, path[1:]) if field else inf
+            return _max_length(operand, lengths, (step, *selectors))
+        case ex.MakeRecord(values, record) if selectors:
+            values_by_name = dict(zip(dict(record.fields), values, strict=True))
+            field = values_by_name.get(str(selectors[0]))
+            return _max_length(field, lengths, selectors[1:]) if field else inf
         case ex.MakeTuple(items):  # A transient tuple; one that can be stored is a record.
-            return _max_length(items[int(path[0])], lengths, path[1:])
+            return _max_length(items[int(selectors[0])], lengths, selectors[1:])
         case _:
             return inf
 
 
 def _appending_loop(start: Expr, item: Expr, source: ex.Generator, type_: ty.ListType) -> ex.Fold:
     """Return `start + [item for source]` as a loop."""
-    so_far, result = ex.Local(".list", type_), ty.TupleType((type_,))
+    so_far, result = _temporary("list", type_), ty.TupleType((type_,))
     added = ex.Conditional(
         conjunction(source.conditions),
         ex.ListLiteral((item,), type_),
@@ -219,11 +230,20 @@ def _appending_loop(start: Expr, item: Expr, source: ex.Generator, type_: ty.Lis
 
 
 def _unroll(loop: ex.Fold, lengths: _Lengths) -> Expr | None:
-    """Return a guarded copy of the body for each index that the list may have, if they are few."""
+    """Return a guarded copy of the body for each index that the list may have, if they are few.
+
+    The result has this form:
+
+        let .state = the accumulators before the loop
+            .items = the list
+            .state = the body, run on .items[0], if 0 < len(.items) and not until, else .state
+            .state = the same for 1, and so on
+        in  .state
+    """
     count, item_type = _max_length(loop.iterable, lengths), element_type(loop.iterable.type)
     if count > _MAX_UNROLLED or (loop.unpack and not isinstance(item_type, ty.RecordType)):
         return None
-    state, items = ex.Local(".state", loop.type), ex.Local(".items", loop.iterable.type)
+    state, items = _temporary("state", loop.type), _temporary("items", loop.iterable.type)
     # Built from the inside out: each copy rebinds `.state`, the accumulators, for those after it.
     result: Expr = state
     for position in reversed(range(int(count))):
@@ -239,75 +259,90 @@ def _unroll(loop: ex.Fold, lengths: _Lengths) -> Expr | None:
 
 
 # --- Reduction.
+#
+# A `Path` leads from the tuple of accumulators to collections: an index for each tuple or record,
+# and `None` for every key of a dict.  If `inbox` is the first, `(0, None)` is every `inbox[k]`.
 
 
-def _reduce(loop: ex.Fold, original: ex.Fold) -> Expr | None:
+def _reduce(loop: ex.Fold, as_written: ex.Fold) -> Expr | None:
     """Return the start plus the deltas of all iterations, if the loop only adds to collections.
 
-    A body with a choice is refused.  `growing_collections` checks that the body neither reads those
-    collections nor writes anything else, on which the rewrite depends.
-
-    `original` is `loop` before its inner loops were rewritten.  The result has this form:
+    The result has this form:
 
         let .start  = the accumulators before the loop
             .empty  = .start, with each growing collection emptied
             .deltas = [the body, run on .empty, for each item]
         in  .start, with each growing collection extended by its part of every delta
     """
-    # If the body can fail, as in an `assert`, the last accumulator is a status, and `failed` is its
-    # value after a failure.  The result runs all iterations, so this is the only early exit that it
-    # can express: if one iteration fails, so does the step, whatever the others do.
+    # If the body can fail, as in an `assert`, the last accumulator is a status.  `failed` is its
+    # value after a failure, or `None` if the loop cannot fail or has another early exit too.
     failed = only_failure_status(loop)
-    if (loop.until and not failed) or is_nondeterministic(loop.step):
+    # The result runs all iterations.  That is right for a failure, which fails the whole step
+    # whatever the others do, but not for a `break`.
+    has_other_exit = loop.until and not failed
+    if has_other_exit or is_nondeterministic(loop.step):
         return None
     data_count = len(loop.names) - 1 if failed else len(loop.names)
-    paths = growing_collections(original, data_count)
-    if paths is None:
+    # `as_written` is the same loop with its inner loops intact, as this analysis needs them.
+    growing = growing_collections(as_written, data_count)
+    if growing is None:  # The body reads a collection that it adds to, or writes something else.
         return None
-    start, empty = ex.Local(".start", loop.type), ex.Local(".empty", loop.type)
-    delta = ex.Local(".delta", loop.type)
-    deltas = ex.Local(".deltas", ty.ListType(delta.type))
+    return _union_of_deltas(loop, growing, failed)
+
+
+def _union_of_deltas(loop: ex.Fold, growing: Mapping[Path, ty.Type], failed: Expr | None) -> Expr:
+    """Build the result of `_reduce`.  `growing` has the type of each set or list that grows."""
+    start, empty = _temporary("start", loop.type), _temporary("empty", loop.type)
+    delta = _temporary("delta", loop.type)
+    deltas = _temporary("deltas", ty.ListType(delta.type))
     each_delta = _for_each(delta, deltas)
 
-    # `_replace_collections` binds the key variables that `_select` uses in `extended`.
     def emptied(path: Path) -> Expr:
-        type_ = cast("ty.SetType | ty.ListType", paths[path])
+        type_ = cast("ty.SetType | ty.ListType", growing[path])
         return ex.Convert(ex.ListLiteral((), ty.ListType(type_.element)), type_)
 
     def extended(path: Path) -> Expr:
-        before, type_ = _select(path, start), paths[path]
-        item = ex.Local(".item", element_type(type_))
+        """Return `start.path` plus `[item for delta in deltas for item in delta.path]`."""
+        before, type_ = _select(path, start), growing[path]
+        item = _temporary("item", element_type(type_))
         generators = each_delta, _for_each(item, _select(path, delta))
         added = ex.ListComprehension(item, generators, ty.ListType(item.type))
         if isinstance(type_, ty.SetType):
             return ex.SetBinary(ex.SetOp.UNION, before, ex.Convert(added, type_), type_)
         return ex.Concat(before, added, cast("ty.ListType", type_), span=loop.span)
 
-    result = cast("ex.MakeTuple", _replace_collections(start, paths, extended))
+    result = _replace_collections(start, growing, extended)
     if failed:
-        *data, initial_status = result.items
-        *_, delta_status = _parts(delta)
-        has_failed = ex.Compare(ex.Relation.EQ, delta_status, failed)
-        fails = ex.Quantified(ex.Quantifier.ANY, has_failed, (each_delta,))
-        status = ex.Conditional(fails, failed, initial_status, failed.type)
-        result = replace(result, items=(*data, status))
+        result = _with_any_failure(result, failed, delta, deltas)
     iterations = ex.Generator(loop.targets, loop.unpack, loop.iterable, conditions=())
     body = _let(loop.names, _parts(empty), loop.step)
     bindings: dict[str, Expr] = {
         start.name: ex.MakeTuple(loop.initial, loop.type),
-        empty.name: _replace_collections(start, paths, emptied),
+        empty.name: _replace_collections(start, growing, emptied),
         deltas.name: ex.ListComprehension(body, (iterations,), ty.ListType(delta.type)),
     }
     return replace(_let([*bindings], bindings.values(), result), span=loop.span)
 
 
+def _with_any_failure(
+    accumulators: ex.MakeTuple, failed: Expr, delta: ex.Local, deltas: Expr
+) -> ex.MakeTuple:
+    """Set the status, which is the last accumulator, to `failed` if that of any delta is."""
+    *data, initial_status = accumulators.items
+    *_, delta_status = _parts(delta)
+    has_failed = ex.Compare(ex.Relation.EQ, delta_status, failed)
+    any_failed = ex.Quantified(ex.Quantifier.ANY, has_failed, (_for_each(delta, deltas),))
+    status = ex.Conditional(any_failed, then=failed, otherwise=initial_status, type=failed.type)
+    return replace(accumulators, items=(*data, status))
+
+
 def _replace_collections(
     root: Expr, paths: Collection[Path], build: Callable[[Path], Expr]
-) -> Expr:
+) -> ex.MakeTuple:
     """Return a copy of the accumulators `root`, with what `build` returns at each of `paths`.
 
-    A path has an index for each tuple or record, and `None` for every key of a dict.  If `inbox` is
-    the first accumulator, `(0, None)` gives `({k: build((0, None)) for k in inbox}, ...)`.
+    The path `(0, None)` gives `({.key1: build((0, None)) for .key1 in inbox}, ...)`.  So `build`
+    may call `_select` with its path, whose key variables are bound here.
     """
 
     def copy(path: Path) -> Expr:
@@ -315,7 +350,7 @@ def _replace_collections(
             return build(path)
         value = _select(path, root)
         has_collection = any(other[: len(path)] == path for other in paths)
-        if path and not has_collection:  # The root is always rebuilt, as `_reduce` edits its items.
+        if path and not has_collection:  # The root is always rebuilt, to be a `MakeTuple`.
             return value
         if isinstance(value.type, ty.MapType):
             key = _key_variable(len(path), value.type)
@@ -326,7 +361,7 @@ def _replace_collections(
             return ex.MakeRecord(parts, value.type)
         return ex.MakeTuple(parts, cast("ty.TupleType", value.type))
 
-    return copy(())
+    return cast("ex.MakeTuple", copy(()))
 
 
 def _select(path: Path, value: Expr) -> Expr:
@@ -342,4 +377,4 @@ def _select(path: Path, value: Expr) -> Expr:
 
 def _key_variable(depth: int, type_: ty.MapType) -> ex.Local:
     """Return the variable for the key at this position of a path; nested dicts get one each."""
-    return ex.Local(f".key{depth}", type_.key)
+    return _temporary(f"key{depth}", type_.key)

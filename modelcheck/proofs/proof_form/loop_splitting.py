@@ -64,6 +64,11 @@ class Cut:
         """The fragments that start at this loop."""
         return (self.iteration, self.exit) if self.exit else (self.iteration,)
 
+    @property
+    def statements(self) -> Block:
+        """The bodies of all its `fragments`, for an analysis to walk."""
+        return tuple(statement for fragment in self.fragments for statement in fragment.body)
+
 
 @frozen
 class Jump:
@@ -191,6 +196,7 @@ class _Splitter:
         target = live_locals(body).get(loop.targets[0])
         if target is not None and not loop.unpack and _is_unchanged_by(source, loop):
             is_item = ex.Membership(ex.Local(loop.targets[0], target), source, span=loop.span)
+            # `ProofForm.is_added_guard` knows this guard by its having the span of the loop.
             body = st.Require(is_item, span=loop.span), *body
         iteration = self._fragment(f"{name}.loop{number}", body, loop.span)
         enter = st.Return(ex.Literal(number, ty.INT))

@@ -28,8 +28,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain
 
-from modelcheck.ir.expr import Expr, Literal
+from modelcheck.ir.expr import Expr, FieldRead, Literal
 from modelcheck.ir.module import NormalModule
+from modelcheck.ir.stmt import Require
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import BOOL, ListType, SetType
 from modelcheck.passes.normal_form import normalise
@@ -72,6 +74,20 @@ class ProofForm:
         Without `ghosts`, it is true inside a step too, so it does not show that no loop is running.
         """
         return is_running(BETWEEN_STEPS) if self.ghosts else Literal(True, BOOL)
+
+    def is_added_guard(self, action: str, guard: Require) -> bool:
+        """Return whether a pass has added this guard to a fragment of the split `action`.
+
+        Every real iteration passes such a guard.  For `for q in peers: require(q in up)`:
+
+            require(running == 1)    added by pass 4: it reads a ghost, which the spec cannot
+            require(q in peers)      added by pass 3: it has the source span of the loop itself
+            require(q in up)         the spec's own, as is any guard that is not recognised
+        """
+        reads_ghost = any(
+            isinstance(node, FieldRead) and node.name in self.ghosts for node in walk(guard)
+        )
+        return reads_ghost or guard.span in {cut.loop.span for cut in self.cuts[action]}
 
     def forgetful_loop(self, action: str | None) -> int | None:
         """Return the line of the loop that `action` iterates, if it reads a local list or set.

@@ -205,7 +205,7 @@ class _Ghost:
             yield statement
 
         are_saved = (_holds(place, value) for place, value in self._saved[number].items())
-        # `liveness/enabledness.py` tells these guards from the spec's own by their reading a ghost.
+        # `ProofForm.is_added_guard` tells these from the spec's own by their reading a ghost.
         guards = (st.Require(test, span=function.span) for test in (is_running(number), *are_saved))
         body = *guards, *expand_statements(function.body, with_ghost_updates)
         # A fragment may now read a local only in order to save it, which makes that a parameter.
