@@ -19,10 +19,9 @@ without an accelerator, and never with a wrong one.  Whoever runs an accelerator
 trace on the tier (`runner/drivers/tier_replay.py`).
 
 A *step* is an action or `@init`.  The spec's `description` is the tier's analysis of its source.
-`refine_order` returns equivalent code of which the order analysis accepts more: for example, the
-first element of a set becomes its only one, after a guard on its size.
 
-Tests: `tests/differential/engines/test_accelerator.py` and `test_nested_orders.py` beside it.
+Tests: in `tests/differential/engines/test_accelerator.py`,
+`test_a_generated_spec_has_the_result_of_the_tier` checks the invariant.
 """
 
 from __future__ import annotations
@@ -56,6 +55,14 @@ from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN
 
 
+class _RefusalError(SpecError):
+    """There is no accelerator, so the tier searches the spec.  To refuse is always safe.
+
+    Its diagnostics only add to `spec.reasons`, which say why the spec does not compile, so there
+    may be none.
+    """
+
+
 def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> LoadedSpec:
     """Return the accelerator of a spec on the Python tier, with the same claims.
 
@@ -63,38 +70,51 @@ def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> Load
     code cannot observe either, so it merges those states; with `keeps_counts`, it is refused then.
     The gate sets that, because it compares the number of states with a manifest.
 
-    Raises: `SpecError` if there is no accelerator.  Its diagnostics add to `spec.reasons`, which
-    say why the spec does not compile, so there may be none.
+    Raises: `SpecError`, perhaps without diagnostics, if there is no accelerator.
     """
     file, description = spec.order_dependent_file, spec.description
     if file is None or description is None:  # The spec has other limits than its orders.
-        raise SpecError
+        raise _RefusalError
     if obstacles := [*_declaration_obstacles(spec.module, description)]:
-        raise SpecError(*obstacles)
-    lowered = with_processes(with_histories(lower_for_accelerator(file, spec.module.name)))
-    # Lowering the file again brings back any lemmas that the caller has removed from `spec`.
-    names = spec.module.claim_kinds()
-    claims = tuple(claim for claim in lowered.module.claims if claim.name in names)
-    module = _without_symmetry(Typed(replace(lowered.module, claims=claims)))
-    if module.claim_kinds() != names:
-        raise SpecError
-    uses_is = description.observations.compares_identities
+        raise _RefusalError(*obstacles)
+    lowered = lower_for_accelerator(file, spec.module.name)
+    lowered = with_histories(lowered)
+    lowered = with_processes(lowered)
+    module = _with_claims_of(spec.module, lowered.module)
+    module = _without_symmetry(module)
+
     orders = StoredOrders(module, description, lowered.classes)
-    merges_states = orders.has_counter or (uses_is and _may_store_identities(module))
+    merges_states = orders.has_counter or _tier_may_store_sharing(module, description)
     if merges_states:
         obstacles = [*_merge_observers(module, description, has_counter=orders.has_counter)]
         if obstacles or keeps_counts:
-            raise SpecError(*obstacles)
+            raise _RefusalError(*obstacles)
     rewritten = _first_accepted_rewrite(orders, spec.reasons)
     return replace(lowered, module=rewritten, merges_tier_states=merges_states)
 
 
+def _with_claims_of(original: Module, lowered: Typed) -> Typed:
+    """Drop the lemmas that the caller has removed from `original`, and lowering brought back."""
+    wanted = original.claim_kinds()
+    claims = tuple(claim for claim in lowered.claims if claim.name in wanted)
+    module = Typed(replace(lowered, claims=claims))
+    if module.claim_kinds() != wanted:
+        raise _RefusalError
+    return module
+
+
 def _first_accepted_rewrite(orders: StoredOrders, reasons: Sequence[Diagnostic]) -> Typed:
     """Return the fastest form of a module that observes no unknown order, or raise `SpecError`."""
+    orders.reject_dict_records()
     remaining: Sequence[Diagnostic] = ()
     for rewrite in orders.rewrites():
         try:
-            checked = refine_order(_in_both_orders(rewrite()))
+            # Dicts come first: code that only iterates listed ones need not run in two orders.
+            with_listed_dicts = rewrite()
+            in_both_orders = _in_both_orders(with_listed_dicts)
+            # This gives equivalent code of which the analysis below accepts more.  For example, the
+            # first element of a set becomes its only one, after a guard on its size.
+            checked = refine_order(in_both_orders)
         except SpecError as error:
             remaining = error.diagnostics
             continue
@@ -103,7 +123,7 @@ def _first_accepted_rewrite(orders: StoredOrders, reasons: Sequence[Diagnostic])
             return checked
         remaining = [*_late_choices(checked)] or remaining
     # Report what remains after the last rewrite, which keeps the most orders.
-    raise SpecError(*(_as_obstacle(dependence, reasons) for dependence in remaining))
+    raise _RefusalError(*(_as_obstacle(dependence, reasons) for dependence in remaining))
 
 
 def _declaration_obstacles(module: Module, description: SpecDescription) -> Iterator[Diagnostic]:
@@ -124,7 +144,8 @@ def _merge_observers(
     """Yield what compares two states, and so would notice that they have been merged.
 
     A step between merged states becomes a stutter, and a step to one of them matches `happened`
-    for an action that leads to the other.
+    for an action that leads to the other.  The test is
+    `test_states_are_not_merged_if_it_matters_whether_a_step_stutters`.
     """
     cause, hint = "`is`", "compare the keys of objects instead of using `is`"
     if has_counter:
@@ -135,9 +156,10 @@ def _merge_observers(
         **module.stutter_observers(),
         "`possible`": [node.span for node in nodes if isinstance(node, Possible)],
     }
-    # With `may_presume_values`, the tier stores equal records as one object.  Unless a `Counter` is
-    # involved, it then merges the same states, and `happened` means the same on both.
-    if has_counter or not description.observations.may_presume_values:
+    # If the tier stores equal records as one object, it merges the same states, except for the
+    # orders of a `Counter`.  `happened` then means the same on both.
+    tier_shares_equal_records = description.observations.may_presume_values
+    if has_counter or not tier_shares_equal_records:
         observers["`happened`"] = [node.span for node in nodes if isinstance(node, Happened)]
     for what, spans in observers.items():
         if spans:
@@ -164,21 +186,35 @@ def _as_obstacle(dependence: Diagnostic, reasons: Sequence[Diagnostic]) -> Diagn
     """
     if isinstance(dependence, NoAccelerator | checks.ChoiceInUnordered):
         return replace(dependence, prevents_accelerator=True)
-    span, hint = dependence.span, "remove the other dependences on an order, as their helps say"
+    span = dependence.span
+    hint = "remove the other dependences on an order, as their helps say"
     for reason in reasons:
-        # A reason matches on its own line, or on that of the collection that it iterates.
-        loop = getattr(reason, "collection", reason).span
-        if (span.path, span.line) in {(reason.span.path, reason.span.line), (loop.path, loop.line)}:
+        if (span.path, span.line) in _lines_of(reason):
             hint = reason.help
-    return UnknownOrder(getattr(dependence, "what", "this loop's collection"), hint, span=span)
+    # A dependence in an expression describes its collection, but one in a `for` statement does not.
+    what = getattr(dependence, "what", "this loop's collection")
+    return UnknownOrder(what, hint, span=span)
 
 
-def _may_store_identities(module: Module) -> bool:
-    """Return whether the tier may distinguish states by which immutable objects are shared."""
-    parts = module.stored_types()
-    return any(
-        isinstance(part, ty.RecordType | ty.ListType) and not ty.is_mutable(part) for part in parts
-    )
+def _lines_of(reason: Diagnostic) -> set[tuple[str, int]]:
+    """Return the path and line of a reason, and of its collection.  They only select a help."""
+    lines = {(reason.span.path, reason.span.line)}
+    if isinstance(reason, checks.OrderDependence):
+        lines.add((reason.collection.span.path, reason.collection.span.line))
+    return lines
+
+
+def _tier_may_store_sharing(module: Module, description: SpecDescription) -> bool:
+    """Return whether the tier may distinguish states by which immutable objects are shared.
+
+    The test is `test_an_identity_test_of_objects_merges_only_the_sharing_of_frozen_records`.
+    """
+    uses_is_operator = description.observations.compares_identities
+    return uses_is_operator and any(map(_is_immutable_object, module.stored_types()))
+
+
+def _is_immutable_object(type_: ty.Type) -> bool:
+    return isinstance(type_, ty.RecordType | ty.ListType) and not ty.is_mutable(type_)
 
 
 def _without_symmetry(module: Typed) -> Typed:
@@ -219,10 +255,13 @@ def _in_both_orders(module: Typed) -> Typed:
 
 
 def _is_dependent(function: Function, module: Module) -> bool:
-    """Return whether one function may observe an order, by checking a module that has only it."""
-    return bool(_order_dependences(replace(module, init=function, actions=(), claims=())))
+    """Return whether one step or claim of `module`, with its callees, may observe an order."""
+    # The analysis takes a whole module, and `init` is the one function that a module must have.
+    isolated = replace(module, init=function, actions=(), claims=())
+    return bool(_order_dependences(isolated))
 
 
 def _order_dependences(module: Module) -> Sequence[Diagnostic]:
+    """Run the order analysis: on expressions and, if they pass, on `for` statements."""
     call_graph = CallGraph()
     return check_order_independence(module, call_graph) or find_symmetry_breaks(module, call_graph)

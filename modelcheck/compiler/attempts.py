@@ -10,24 +10,16 @@ or the error of its last round counts.  Most specs need one attempt.  Further on
   `CONVERSIONS`, `OBJECTS` and `STRINGS`.  Each includes those before it.
 - Two switches in `_Settings`, each of which changes at most once.
 
-An attempt starts with the level `requested`, and the passes report back in its `Inference`:
-
-    declined        the higher levels that some construct has asked for and done without
-    implied         the level that the constructs so far require
-    needs_restart   `implied` has risen too late, after code was lowered without it
-
 Take a spec with `self.inbox = []` and `self.inbox.append({"kind": "ack", "term": 1})`, which later
 reads `m["term"] + 1`.  The first attempt takes the message for a dict, and fails.  The second takes
 it for a record.  Its early rounds infer the types of that record and of `inbox`, and its last round
 lowers every method with them.
 
-Invariants:
+Stores and certificates identify a spec by the digest of its IR, which comes from the first attempt
+that succeeds.  So a new kind of attempt goes last, where it changes no spec that compiles already.
 
-- Stores and certificates identify a spec by the digest of its IR, which comes from the first
-  attempt that succeeds.  So the order of attempts is fixed, and a new kind must come last.
-- Compiling more Python rejects no spec that used to run on CPython: see `_with_doubt`.
-
-Tests: `tests/unit/compiler/test_attempts.py`, which also has digests of the releases.
+Tests: `tests/unit/compiler/test_attempts.py`, where
+`test_a_construct_with_two_lowerings_has_its_released_digest` checks the choice of fallback.
 """
 
 from __future__ import annotations
@@ -68,6 +60,10 @@ def run_attempts(
     """Return the first result, or else the failures with the last fallback, in their order.
 
     `run_round` lowers the spec `name` of `loaded` once, or raises `SpecError`.
+
+    The loop ends, since each pass flips a switch for good, takes the next of at most three dict
+    shapes, or raises the fallback.  The list is never empty: an attempt that restarts requests a
+    fallback, so the last one has failed.
     """
     schedule = _Schedule(loaded)
     while True:
@@ -75,6 +71,7 @@ def run_attempts(
         try:
             if spec := _run_to_fixpoint(run_round, inference):
                 return spec
+            # A construct requires the fallback `implied`, but code was already lowered without it.
             schedule.request(inference.implied)
         except RecursionError:
             if inference.groups_chains:
@@ -86,7 +83,8 @@ def run_attempts(
                 schedule.skip_undeclared_components()
                 continue
             error.diagnostics = tuple(
-                _with_doubt(diagnostic, inference, name) for diagnostic in error.diagnostics
+                _as_note_if_uncertain(diagnostic, inference, name)
+                for diagnostic in error.diagnostics
             )
             schedule.add_failure(Failure(error, inference))
         if not schedule.advance(inference):
@@ -123,7 +121,7 @@ class _Schedule:
         self._resumed: dict[Hashable, Inference] = {}
         """Inferred types to start from, by the choice of dict shapes."""
         self._certain: dict[tuple[str, Span], bool] = {}
-        """All attempts share this table, for `_with_doubt`."""
+        """The storage of `Inference.is_certain`, which all attempts share."""
 
     def start_attempt(self) -> Inference:
         """Return the `Inference` for an attempt with the current choices."""
@@ -150,6 +148,7 @@ class _Schedule:
 
     def add_failure(self, failure: Failure) -> None:
         self.failures.append(failure)
+        # `declined` has the higher fallbacks that some construct has asked for and done without.
         self._wanted |= failure.inference.declined
 
     def advance(self, last: Inference) -> bool:
@@ -159,25 +158,38 @@ class _Schedule:
             return True
         if not self._wanted:
             return False
+        self._raise_fallback()
+        return True
+
+    def _raise_fallback(self) -> None:
+        """Start again from the first dict shapes, with the lowest fallback that was wanted."""
         self._settings = self._settings._replace(fallback=min(self._wanted))
         self._shapes = find_dict_shapes(self._loaded)
-        # Only this fallback may keep the inferred types, since no stored digest depends on it.  A
-        # string that was typed as a list of characters would defeat its purpose.
+        # Only this fallback may keep the inferred types, since no stored digest depends on it.
         if self._wanted == {Fallback.STRINGS}:
-            self._resumed = {
-                failure.inference.shapes.choice: failure.inference.with_presumed_strings()
-                for failure in self.failures
-                if not failure.inference.stores_characters
-            }
+            self._resumed = _resumed_with_strings(self.failures)
         self.failures.clear()
         self._wanted.clear()
-        return True
+
+
+def _resumed_with_strings(failures: list[Failure]) -> dict[Hashable, Inference]:
+    """Return the failures' inferred types as starts for `Fallback.STRINGS`, to save rounds."""
+    resumed: dict[Hashable, Inference] = {}
+    for failure in failures:
+        inference = failure.inference
+        # The fallback is there to avoid typing a string as a list of characters.
+        if not inference.stores_characters:
+            resumed[inference.shapes.choice] = inference.with_presumed_strings()
+    return resumed
 
 
 def _run_to_fixpoint(
     run_round: Callable[[Inference], LoadedSpec], inference: Inference
 ) -> LoadedSpec | None:
-    """Repeat the passes, failed or not, while they infer something; `None` asks for a restart."""
+    """Repeat the passes, failed or not, while they infer something; `None` asks for a restart.
+
+    `finish_round` returns whether the types are final, and raises `SpecError` if they diverge.
+    """
     while not inference.needs_restart:
         try:
             result = run_round(inference)
@@ -190,20 +202,24 @@ def _run_to_fixpoint(
     return None
 
 
-def _with_doubt(diagnostic: Diagnostic, inference: Inference, name: str) -> Diagnostic:
+def _as_note_if_uncertain(diagnostic: Diagnostic, inference: Inference, name: str) -> Diagnostic:
     """Turn a likely mistake into a note if an earlier release may have run the spec on CPython.
 
-    Compiling more must reject no spec that passes.  The lints still reject what they find.
-    A diagnostic is *certain*, and may reject, if some attempt has found it without the help of a
-    fallback or of a newly compiled construct.  `inference.certain` records that across attempts.
+    For example, `self.size == "one"` is an error.  But inside a construct at which that release
+    stopped compiling, it went unseen and the spec ran, so it must still run.  A diagnostic is
+    *certain* if some attempt has found it without a fallback or a newly compiled construct.
+
+    Tests: `test_a_mistake_that_a_new_form_reveals_is_a_note` and
+    `test_a_mistake_that_needs_no_new_form_rejects_the_spec`.
     """
-    inference.observe_diagnostic(diagnostic)
-    key = diagnostic.code, diagnostic.span
-    is_certain = inference.certain.get(key, False)
+    inference.observe_diagnostic(diagnostic)  # This attempt may be the one that makes it certain.
+    is_certain = inference.is_certain(diagnostic)
     if isinstance(diagnostic, NotCompilable):
-        if inference.shapes.classes or not is_certain:  # a dict can do more than its record
+        # What is a mistake for a record may be valid for the dict that it stands for.
+        has_dict_records = bool(inference.shapes.classes)
+        if has_dict_records or not is_certain:
             return diagnostic.as_note()
-        inference.certain[key] = diagnostic.rejects  # A fallback must not make a note an error.
+        inference.remember_severity(diagnostic)
     elif isinstance(diagnostic, _TOLERATED_BY_CPYTHON) and not is_certain:
         return CompilerFailure(name, diagnostic.message, diagnostic.help, span=diagnostic.span)
     return diagnostic

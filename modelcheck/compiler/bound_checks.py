@@ -25,19 +25,15 @@ spec's class has none of these statements, so the Python engine tests the same h
 
 This module decides where the tests go, and `bound_conditions.py` builds them.
 
-The bounds in a record class apply even where no annotation names it, as in a bare `list`.  They
-have one source, the table `bounded_classes`.  The Python engine gets only hints, so `with_records`
-attaches that table to a hint that needs it, as `hint.records`.
-
-Tests: `tests/differential/constructs/test_bounds_matrix.py` compares the engines; see also
-`tests/verdicts/test_annotations.py`.
+Tests: in `tests/differential/constructs/test_bounds_matrix.py`, a bound that an engine loses fails
+`test_exactly_the_steps_that_leave_a_bound_fail` or `test_a_bound_restricts_a_parameter`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from modelcheck.compiler.bound_conditions import ConditionBuilder
 from modelcheck.compiler.loaded_spec import LoadedSpec
@@ -66,18 +62,22 @@ def with_bound_checks(spec: LoadedSpec, context: LoweringContext) -> LoadedSpec:
     The result also has the hints that the Python engine must test in place of those checks, and a
     warning for each annotation that no engine enforces.
 
-    `context` must be the one in which `spec` was lowered.  The pass runs only if an abstract spec
-    has such checks, or if lowering has set `context.may_need_bound_checks`.  So code that reads
-    annotations in a new place must set that flag, or their bounds are silently ignored.
+    `context` must be the one in which `spec` was lowered.  To save time, `pipeline._link` skips the
+    pass unless an abstract spec has checks or `context.may_need_bound_checks` is set.  Lowering
+    must set that wherever an annotation may say more than its type.
     """
     module = spec.module
     members = MemberCollector(spec.file, HintAnalyser.for_file(spec.file))
     members.collect(spec.spec_class, module.span)
+    # The bounds in a record class apply even where no annotation names it, as in a bare `list`.
     builder = ConditionBuilder(spec.classes, members.hints.bounded_classes)
     tests: dict[Field, Expr] = {}
-    # A proof may drop the bounds that it cannot prove.  It must not get them back as checks.
-    if not spec.file.unproved_bounds:
-        tests = _field_tests(module.fields, members, builder, symbolic_counters=context.field_types)
+    # Only a proof sets these two.  It lowers the spec again without the bounds that it could not
+    # prove, or with unbounded types for counters, and must not get those bounds back as checks.
+    proof_drops_bounds = bool(spec.file.unproved_bounds)
+    symbolic_counters = context.field_types.keys()
+    if not proof_drops_bounds:
+        tests = _field_tests(module.fields, members, builder, symbolic_counters)
     guards = _ParameterGuards(members, builder, context.guarded_parameters)
 
     initial_checks = [_check(field, test) for field, test in tests.items()]
@@ -107,6 +107,17 @@ def with_bound_checks(spec: LoadedSpec, context: LoweringContext) -> LoadedSpec:
     )
 
 
+class _Restriction(NamedTuple):
+    """What the bounds on the parameters of one function amount to."""
+
+    parameters: tuple[st.Parameter, ...]
+    """The parameters, each with a domain that is safe to evaluate before `test`."""
+    test: Expr
+    """Whether all arguments are within their bounds."""
+    hints: dict[int, TypeHint]
+    """The same test for the Python engine, by the position of the parameter."""
+
+
 class _ParameterGuards:
     """Makes actions and claims skip the arguments that are outside their parameters' bounds."""
 
@@ -126,9 +137,11 @@ class _ParameterGuards:
 
     def add_to(self, function: st.Function) -> st.Function:
         """Return a function that starts by testing its arguments."""
-        function, test = self._restrict(function)
-        if test is None:
+        restriction = self._restriction(function)
+        if restriction is None:
             return function
+        self._record_hints(function, restriction)
+        test = restriction.test
         vacuous_result = self._methods[function.name].traits.vacuous_result
         if vacuous_result is None:
             guard = st.Require(test, span=test.span)
@@ -136,25 +149,27 @@ class _ParameterGuards:
             # A claim cannot be disabled, so it returns the result that has no consequence: true for
             # an invariant, and false for a cover.
             guard = _unless(test, st.Return(ex.Literal(vacuous_result, ty.BOOL), span=test.span))
-        return replace(function, body=(guard, *function.body))
+        return replace(function, parameters=restriction.parameters, body=(guard, *function.body))
 
     def add_to_formula(self, claim: temporal.Temporal) -> temporal.Temporal:
         """Return the claim that valid arguments imply the formula."""
-        _, test = self._restrict(claim.head)
-        if test is None:
+        restriction = self._restriction(claim.head)
+        if restriction is None:
             return claim
+        self._record_hints(claim.head, restriction)
         # As with an `if` in the claim, the formula is built only for arguments that pass.
-        premise = temporal.StatePredicate(test, is_branch_test=True)
+        premise = temporal.StatePredicate(restriction.test, is_branch_test=True)
         return replace(claim, formula=temporal.Implies(premise, claim.formula))
 
-    def _restrict(self, function: st.Function) -> tuple[st.Function, Expr | None]:
-        """Return the function with guarded domains, and the test of its arguments, if any.
+    def _record_hints(self, function: st.Function, restriction: _Restriction) -> None:
+        self.argument_hints.setdefault(function.name, {}).update(restriction.hints)
 
-        A parameter's *domain* is the collection of its arguments.  This also fills
-        `argument_hints`.
-        """
+    def _restriction(self, function: st.Function) -> _Restriction | None:
+        """Return the test of a function's arguments, or `None` if their types imply all bounds."""
         method = self._methods[function.name]
-        declarations = method.definition.args.args[1:]  # without `self`
+        # The IR has the method's parameters in source order, without `self`.
+        declarations = method.definition.args.args[1:]
+        hints: dict[int, TypeHint] = {}
         conjuncts: list[Expr] = []
         parameters: list[st.Parameter] = []
         for position, parameter in enumerate(function.parameters):
@@ -166,14 +181,16 @@ class _ParameterGuards:
                 hint = hint.outermost
                 builder = ConditionBuilder(self._builder.classes, records={})
             else:
+                # The Python engine gets only the hint, so attach the bounds of record classes.
                 hint = self._members.hints.with_records(hint)
                 builder = self._builder
             value = ex.Local(parameter.name, parameter.type, span=parameter.span)
             if tests := [*builder.tests(value, hint)]:
-                self.argument_hints.setdefault(function.name, {})[position] = hint
+                hints[position] = hint
                 conjuncts += tests
-        test = conjunction(conjuncts, function.span) if conjuncts else None
-        return replace(function, parameters=tuple(parameters)), test
+        if not conjuncts:
+            return None
+        return _Restriction(tuple(parameters), conjunction(conjuncts, function.span), hints)
 
 
 def _field_tests(
@@ -188,8 +205,6 @@ def _field_tests(
         value = ex.FieldRead(field.name, old=False, type=field.type, span=field.span)
         # A field without an annotation may still hold records whose classes declare bounds.
         hint = members.field_hints.get(field.name, _ANY)
-        # A proof for all sizes replaces the types of counters by unbounded ones
-        # (`parameterized_encoding.py`).  The range for one size must not return as a check.
         if field.name in symbolic_counters:
             hint = _without_range(hint)
         if conjuncts := [*builder.tests(value, hint)]:
@@ -249,6 +264,7 @@ def _checked_mapping(mapping: Refinement, abstract: LoadedSpec) -> Refinement:
         hint = abstract.field_hints.get(field.name, _ANY)
         # A lowered mapping keeps each field of the abstract state in a local.
         value = ex.Local(f"{mapping.mapped}.{field.name}", field.type, span=function.span)
+        # `hint.records` has the bounds that the record classes of the abstract spec declare.
         tests = ConditionBuilder(abstract.classes, hint.records).tests(value, hint)
         checks += (_check(field, test) for test in tests)
     return replace(mapping, function=replace(function, body=with_epilogue(function.body, checks)))
@@ -257,14 +273,15 @@ def _checked_mapping(mapping: Refinement, abstract: LoadedSpec) -> Refinement:
 def _with_guarded_domain(parameter: st.Parameter, tests: Sequence[Expr]) -> st.Parameter:
     """Keep a domain from raising for the earlier arguments that `tests` exclude.
 
-    A domain such as `self.inbox[n]` is evaluated before the body, where the test of `n` is.  So it
-    becomes `{member for _ in [False] if tests for member in domain}`, which is empty for such
-    an `n`.
+    A parameter's *domain*, such as `self.inbox[n]`, is the collection of its arguments.  It is
+    evaluated before the body, where the test of `n` is.  So it becomes
+    `{member for _ in [False] if tests for member in domain}`, which is empty for such an `n`.
     """
     if not tests or parameter.domain is None or is_total(parameter.domain):
         return parameter
     once = ex.ListLiteral((_FALSE,), ty.ListType(ty.BOOL))
     member, generator = bind("the member", parameter.domain)
-    generators = (ex.Generator(("the guard",), False, once, tuple(tests)), generator)
+    guard = ex.Generator(("the guard",), unpack=False, iterable=once, conditions=tuple(tests))
+    generators = (guard, generator)
     type_ = ty.SetType(member.type, frozen=True)
     return replace(parameter, domain=ex.SetComprehension(member, generators, type_))

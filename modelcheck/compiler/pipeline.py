@@ -19,11 +19,8 @@ fails, the next one may use more general lowerings, the *fallbacks*.
 An *accelerator* is compiled code for a spec that only its iteration orders keep on the Python tier.
 `lower_for_accelerator` skips the checks of those orders, and `accelerator.py` makes up for them.
 
-Invariants:
-
-- A module that `lower` returns has passed the static checks, so it means what the class does.
-- Stores and certificates identify a spec by the digest of its IR, so a spec that compiles must keep
-  its IR.  That includes the order in which members are lowered, since it orders inferred unions.
+Invariant: a module that `lower` returns has passed the static checks, so it means what the class
+does.
 
 Passes that few specs need are imported where they are used, to save start-up time.
 Tests: `tests/unit/compiler/test_attempts.py`.
@@ -100,6 +97,21 @@ class _Draft(NamedTuple):
     uncalled: Sequence[Diagnostic]
     """The diagnostics about methods that nothing calls."""
 
+    def with_options_of(self, loaded: LoadedFile) -> _Draft:
+        """Return a draft that is checked and linked with the options of `loaded`.
+
+        The original is cached, so the copy gets its own flags.  They share their tables, which
+        `test_a_spec_and_its_accelerator_are_lowered_once` exercises by using a draft twice.
+        """
+        context = copy(self.context)
+        context.loaded = loaded
+        context.inference = copy(context.inference)
+        return self._replace(context=context)
+
+
+class _RepeatedRoundError(SpecError):
+    """Ends a round early, to save time, once it is known that `attempts.py` will run another."""
+
 
 class _PartlyLoweredError(SpecError):
     """Some statements have failed to compile, and `module` has the others."""
@@ -122,10 +134,11 @@ class FirstLimitsError(SpecError):
         """Return the error with all limits.  That costs another lowering and the static checks."""
         module, context = self._module, self._context
         # All attempts have ended, so nothing else uses this `Inference`.
-        context.inference.requested = max(Fallback)  # Report nothing that a fallback would remove.
+        context.inference.enable_all_fallbacks()  # Report nothing that a fallback would remove.
         remaining = _remaining_limits(module, context)
-        context.inference.rounds = 0  # Recovery reaches more code, and so has its own fixpoint.
-        return SpecError(*self.diagnostics, *remaining, *_hidden_limits(module.name, context))
+        context.inference.renew_round_budget()  # Recovery reaches more code, and infers more.
+        hidden = _hidden_limits(module.name, context)
+        return SpecError(*self.diagnostics, *remaining, *hidden)
 
 
 class _OrderError(SpecError):
@@ -180,12 +193,11 @@ def lower_for_accelerator(loaded: LoadedFile, name: str) -> LoadedSpec:
     failure = loaded.lowering_errors.get(name)
     loaded = replace(loaded, defers_order_checks=True)
     if isinstance(failure, _OrderError) and not failure.draft.context.differs_in_accelerator:
-        # The failure is cached, so its context must keep its options.
-        context = copy(failure.draft.context)
-        context.loaded, context.inference = loaded, copy(context.inference)
-        draft = failure.draft._replace(context=context)
+        draft = failure.draft.with_options_of(loaded)
         spec = _link(_check_draft(draft), draft)
-        if context.inference.unsettled is None:  # or else its tables lack some strings
+        # Linking asks for another round if it finds strings that the lowered tables lack.
+        needs_another_round = draft.context.inference.unsettled is not None
+        if not needs_another_round:
             return spec
     return lower(loaded, name)
 
@@ -194,14 +206,19 @@ def lower_for_accelerator(loaded: LoadedFile, name: str) -> LoadedSpec:
 
 
 def _lower_bodies(name: str, context: LoweringContext, *, is_refined: bool) -> _Draft:
-    """Type-check and lower the members of a spec.  Raises: `SpecError` if any part fails."""
+    """Type-check and lower the members of a spec.  Raises: `SpecError` if any part fails.
+
+    Add a new kind of member after the others.  Their order decides the order within inferred
+    unions, and so the digest by which stores and certificates identify the spec.
+    """
     loaded = context.loaded
     spec = loaded.get_spec(name)
     members, inference = collect_members(context), context.inference
     init = spec_classes.lower_spec_init(members, spec, context)
     actions, domains = spec_classes.lower_actions(members, spec, context)
-    if inference.rounds == 0 and inference.unsettled and _has_inferred_only_senders(context):
-        raise SpecError(inference.unsettled)  # The round is repeated, so the claims can wait.
+    is_first_round = inference.rounds == 0
+    if is_first_round and inference.unsettled and _claims_can_wait(context):
+        raise _RepeatedRoundError(inference.unsettled)
     claims = spec_classes.lower_claims(members, context)
     temporal, fair = spec_classes.lower_temporal_claims(members, context)
     # A `poisoned` member, which has failed to compile, may be the claim that a variant breaks.
@@ -256,12 +273,11 @@ def _with_constants(module: Typed, context: LoweringContext) -> Typed:
     )
 
 
-def _has_inferred_only_senders(context: LoweringContext) -> bool:
-    """Return whether the only facts so far are the types of the senders in open groups.
+def _claims_can_wait(context: LoweringContext) -> bool:
+    """Return whether a round that will be repeated may skip the claims.  False only costs time.
 
-    The claims then see the same types in this round as in the next.  After any other fact they may
-    not, and what they infer from the earlier types orders the members of unions.  That order is
-    part of the digest of a store.
+    It may if it has inferred nothing but the types of the senders in open groups.  The claims then
+    see the same types in this round as in the next, so skipping them leaves the digest as it is.
 
     An *open group* is a `BroadcastHistory` whose messages may come from outside its processes.  It
     keeps their senders in the field `submitted`, whose annotation leaves their type open.
@@ -297,7 +313,7 @@ def _check_draft(draft: _Draft) -> Typed:
     """
     context = draft.context
     if context.inference.needs_restart:
-        raise SpecError  # The lowering starts again, so the checks can wait.
+        raise _RepeatedRoundError  # A construct needs a fallback that earlier code did without.
     module, violations = check_module(draft.module, context)
     if any(variable.ghost for variable in module.fields):
         from modelcheck.compiler.checks.ghost_taint import check_ghost_flow  # start-up time
@@ -319,30 +335,36 @@ def _link(module: Typed, draft: _Draft) -> LoadedSpec:
     if not loaded.defers_order_checks:  # or else the class's methods do not run
         searches = find_search_sites(with_all_claim_bodies(module), loaded.local_modules())
     pool = string_pool([module])
-    context.inference.observe_pool(pool)
+    context.inference.observe_pool(pool)  # A new string may call for another round.
     module = resolve_strings(module, pool)
     # Speculative code tests at run time what the compiler has only presumed.
     is_speculative = context.inference.is_speculative
     if is_speculative:  # a mapping may store a presumed value in the abstract state
         refined = [(mapping, replace(target, is_speculative=True)) for mapping, target in refined]
+    # Whether the spec needs a lowering that release 0.3.0 lacks.
+    is_newly_compiled = (
+        context.inference.is_newly_compiled
+        or context.inference.fallback >= Fallback.OBJECTS
+        or any(target.is_newly_compiled for _, target in refined)
+    )
+    parts = context.root.descendants()
     result = LoadedSpec(
-        module,
-        context.spec_class,
-        context.classes,
-        draft.domains,
-        tuple(part.wiring for part in context.root.descendants() if part.wiring is not None),
-        loaded.sources_by_path(),
-        loaded.hash,
-        loaded,
-        {refinement.name: abstract for refinement, abstract in refined},
+        module=module,
+        spec_class=context.spec_class,
+        classes=context.classes,
+        domains=draft.domains,
+        components=tuple(part.wiring for part in parts if part.wiring is not None),
+        sources=loaded.sources_by_path(),
+        hash=loaded.hash,
+        file=loaded,
+        abstract={refinement.name: abstract for refinement, abstract in refined},
         folded=context.inference.folded,
         searches=searches,
         omitted_handlers=context.omitted_handlers,
         is_speculative=is_speculative,
-        is_newly_compiled=context.inference.is_newly_compiled
-        or context.inference.fallback >= Fallback.OBJECTS
-        or any(target.is_newly_compiled for _, target in refined),
+        is_newly_compiled=is_newly_compiled,
     )
+    # Lowering sets the flag at an annotation that may say more than its type, like `MultipleOf`.
     needs_checks = context.may_need_bound_checks or any(target.field_hints for _, target in refined)
     if needs_checks and not loaded.omits_bound_checks:
         from modelcheck.compiler.bound_checks import with_bound_checks  # start-up time
@@ -352,6 +374,9 @@ def _link(module: Typed, draft: _Draft) -> LoadedSpec:
 
 
 # --- The error to report once all attempts have failed.
+#
+# The spec is not compiled, whatever happens below.  `_hidden_limits` and `_remaining_limits` only
+# add notes, by running passes on incomplete code.  If a pass crashes there, just those are lost.
 
 
 def _clearest_failure(failures: Sequence[Failure]) -> SpecError:
@@ -373,21 +398,24 @@ def _hidden_limits(name: str, failed: LoweringContext) -> list[Diagnostic]:
     from modelcheck.compiler.lowering.error_recovery import ErrorRecovery  # start-up time
 
     cls, inference = failed.spec_class, failed.inference
-    known = {(limit.span.path, limit.span.line) for limit in failed.diagnostics}
+    known_lines = {(limit.span.path, limit.span.line) for limit in failed.diagnostics}
+
+    def is_new_limit(limit: Diagnostic) -> bool:
+        return not limit.rejects and (limit.span.path, limit.span.line) not in known_lines
+
     with suppress(Exception):  # Lowering may rely on a type that is missing.
-        while True:
+        while True:  # `finish_round` raises if the rounds run out.
             recovery = ErrorRecovery()
             visitors = failed.visitors._replace(
                 expression=recovery.lower_expression, recover=recovery.visit_failed
             )
-            context = LoweringContext(failed.loaded, cls, Instance(cls), visitors, {}, inference)
-            with suppress(SpecError):
+            context = LoweringContext(
+                failed.loaded, cls, Instance(cls), visitors, inference=inference
+            )
+            with suppress(SpecError):  # It fails again, as expected.
                 _check_draft(_lower_bodies(name, context, is_refined=True))
             if inference.finish_round():
-                limits = (limit for limit in recovery.find_limits(context) if not limit.rejects)
-                return [
-                    limit for limit in limits if (limit.span.path, limit.span.line) not in known
-                ]
+                return list(filter(is_new_limit, recovery.find_limits(context)))
     return []
 
 

@@ -5,17 +5,18 @@ and `table` lacks one of them, then whether it raises depends on the order of th
 code therefore evaluates it for every element.  The Python engine, which runs the spec's class, must
 do the same.  It needs the `Site` of each such loop: its module, line and column.
 
-This pass finds those loops in the IR (`fallible_loops`), and matches them by position with the
-loops of the syntax tree that the loader can instrument (`canonical_iteration`).  A loop without a
-match makes the spec uncompilable, since the engines could otherwise disagree.
+`_unordered_searches` finds those loops in the IR, and `_instrumentable_loops` finds the candidates
+in the syntax tree.  They are matched by span.  A mismatch is never silent: a search without a
+candidate makes the spec uncompilable.
 
-Tests: `tests/verdicts/test_compiler.py`, `tests/verdicts/cases/dict_order_hides_error.py`.
+Tests: `test_compiled_code_does_not_skip_an_error` in `tests/verdicts/test_compiler.py`, and
+`tests/verdicts/cases/dict_order_hides_error.py`.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple
 
@@ -51,52 +52,70 @@ def find_search_sites(module: Module, files: Iterable[UserModule]) -> dict[Site,
     """
     searches = _unordered_searches(module)
     paths = {loop.span.path for loop in searches}
-    sites = {
-        _Loop(file.source.span(written), is_statement=isinstance(written, ast.For)): (
-            file.name,
-            written.lineno,
-            written.col_offset,
-        )
-        for file in files
-        if file.source.path in paths
-        for search in canonical_iteration.find_search_candidates(file.tree)
-        for written in map(canonical_iteration.site_node, canonical_iteration.own_loops(search))
-    }
+    sites: dict[_Loop, Site] = {}
+    for file in files:
+        if file.source.path in paths:
+            sites.update(_instrumentable_loops(file))
     if unmatched := sorted(searches.keys() - sites.keys()):
         raise SpecError(*(hidden_search(loop.span) for loop in unmatched))
     return {sites[loop]: search for loop, search in searches.items()}
 
 
+def _instrumentable_loops(file: UserModule) -> Iterator[tuple[_Loop, Site]]:
+    """Yield each loop in the source of `file` that the loader can make run to its end."""
+    # A candidate is a `for` statement, or an expression like `any(...)` with a loop per clause.
+    for search in canonical_iteration.find_search_candidates(file.tree):
+        for written_loop in canonical_iteration.own_loops(search):
+            # The node whose span the IR has: the whole statement, or the target of a clause.
+            node = canonical_iteration.site_node(written_loop)
+            loop = _Loop(file.source.span(node), is_statement=isinstance(node, ast.For))
+            yield loop, (file.name, node.lineno, node.col_offset)
+
+
 def _unordered_searches(module: Module) -> dict[_Loop, tuple[str, Span]]:
     """Return the searches that may raise, and whose order on CPython is not fixed."""
     call_graph = CallGraph()
+    # The dict fields that CPython always has in the compiled order.  Few specs need to know them.
     fixed_fields = cache(lambda: fixed_key_sources(module))
 
-    def has_real_order(source: Expr, function: Function) -> bool:
+    def has_fixed_order(source: Expr, function: Function) -> bool:
         """Return whether CPython iterates over `source` in one order, whatever the history."""
         match source:
             case Keys(FieldRead(name)) | MapValues(FieldRead(name)) | Items(FieldRead(name)):
                 return name in fixed_fields()
-            case Local(name, ListType()) if name not in function.parameter_names:
-                return _is_built_from_sorts(name, function.body)
+            case Local(name, type=ListType()) if name not in function.parameter_names:
+                return _is_built_in_fixed_order(name, function.body)
             case _:
                 return False
 
-    return {
-        _Loop(loop.span, is_statement=isinstance(loop, For)): (function.name, loop.iterable.span)
-        for function in call_graph.all_functions(module)
-        for node in call_graph.nodes(function)
-        for loop in fallible_loops(node)
-        if not all(has_real_order(origin, function) for origin in order_sources(loop.iterable))
-    }
+    searches: dict[_Loop, tuple[str, Span]] = {}
+    for function in call_graph.all_functions(module):
+        for node in call_graph.nodes(function):
+            for loop in fallible_loops(node):  # those that may both raise and stop early
+                # The unordered collections behind it, such as `keys` for `[f(k) for k in keys]`.
+                sources = order_sources(loop.iterable)
+                if all(has_fixed_order(source, function) for source in sources):
+                    continue
+                key = _Loop(loop.span, is_statement=isinstance(loop, For))
+                searches[key] = (function.name, loop.iterable.span)
+    return searches
 
 
-def _is_built_from_sorts(name: str, nodes: Sequence[Node]) -> bool:
-    """Return whether a local list inherits its order from no dict or set."""
-    values = assigned_values(name, nodes)
-    inputs = (*values, *filling_iterables(name, nodes))
-    sources = (source for value in inputs for source in order_sources(value))
-    # An append has the list itself as a source.
-    return bool(values) and all(
-        isinstance(source, Local) and source.name == name for source in sources
-    )
+def _is_built_in_fixed_order(name: str, body: Sequence[Node]) -> bool:
+    """Return whether the local list `name` inherits its order from no dict or set.
+
+    That is so for `[n for n in Node]`: `order_sources` skips a sort, even a symmetric one, since
+    every engine iterates it in the same order.
+    """
+    values = assigned_values(name, body)
+    if not values:  # It is bound in another way, for example by a loop.
+        return False
+    # In `for k in keys: out.append(k)`, the list also takes the order of `keys`.
+    enclosing_iterables = filling_iterables(name, body)
+    for value in (*values, *enclosing_iterables):
+        for source in order_sources(value):
+            # An append is `out = out + [k]`, so the list is a source of itself.
+            is_list_itself = isinstance(source, Local) and source.name == name
+            if not is_list_itself:
+                return False
+    return True

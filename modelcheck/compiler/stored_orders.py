@@ -20,8 +20,10 @@ What happens at a set bit depends on the kind of dict:
     a `Counter` (`BagType`)                    its order is lost, which `has_counter` reports
 
 Invariant: after each *step* (an action or `@init`), a listed dict of the state is in insertion
-order if its bit is set, and sorted otherwise.  No static check verifies this.  The tests compare
-the states with the tier's: `tests/differential/engines/test_nested_orders.py`.
+order if its bit is set, and sorted otherwise.
+
+Tests: in `tests/differential/engines/test_nested_orders.py`,
+`test_a_spec_has_the_states_and_verdicts_of_the_tier` checks the invariant.
 """
 
 from __future__ import annotations
@@ -64,7 +66,17 @@ class _KeptOrder(NamedTuple):
 
     @property
     def is_whole_field(self) -> bool:
+        """Whether this is the field's own type, which `masked_types` yields without copying it."""
         return self.type is self.field.type
+
+    @property
+    def is_mutable_dict(self) -> bool:
+        return isinstance(self.type, ty.MapType) and not self.type.frozen
+
+    def can_list_by_variable(self) -> bool:
+        """Return whether a mutable dict is a field that is a plain `dict`."""
+        table = cast("ty.MapType", self.type)
+        return self.is_whole_field and is_plain_dict(table) and not table.is_ordered
 
 
 def _fields_with_fixed_keys(module: Module) -> set[str]:
@@ -72,11 +84,14 @@ def _fields_with_fixed_keys(module: Module) -> set[str]:
     fixed = {process.name for process in module.processes}
     sources = fixed_key_sources(module)
     for field in module.fields:
-        # `sources` has the keys of each dict that CPython keeps in canonical order.  If those are a
-        # whole sort (a `Domain`), the key type must be that sort: a wider one admits more keys.
-        if (keys := sources.get(field.name)) and (
-            not isinstance(keys, Domain) or keys.of == cast("ty.MapType", field.type).key
-        ):
+        # Only a dict that CPython always has in canonical order has an expression for its keys.
+        keys = sources.get(field.name)
+        if keys is None:
+            continue
+        # If they are a whole sort (a `Domain`), a wider key type leaves room for others.
+        key_type = cast("ty.MapType", field.type).key
+        admits_more_keys = isinstance(keys, Domain) and keys.of != key_type
+        if not admits_more_keys:
             fixed.add(field.name)
     return fixed
 
@@ -91,6 +106,7 @@ class StoredOrders:
         self._kept: list[_KeptOrder] = []
         fixed = _fields_with_fixed_keys(module)
         for field in module.fields:
+            # This visits the field's type and those within it, each with its bit of the mask.
             for part, is_stored in masked_types(field.type, self._field_mask(field.name)):
                 order = _KeptOrder(field, part)
                 if is_stored and not (order.is_whole_field and field.name in fixed):
@@ -110,39 +126,56 @@ class StoredOrders:
         """Return the order mask that an attribute has wherever its record is stored."""
         return self._description.order_mask(self._classes.get(record, tuple), attribute)
 
-    def rewrites(self) -> Iterator[Callable[[], Typed]]:
-        """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower.
-
-        Each starts from the same module, and raises `SpecError` if it does not apply.  The iterator
-        itself raises it, before its first item, if no rewrite can apply.
-        """
-        module = self._module
-        stored: list[tuple[Field, ty.MapType]] = []
+    def reject_dict_records(self) -> None:
+        """Raise `SpecError` if the tier stores the order of a dict that is compiled as a record."""
         for field, part in self._kept:
             if ty.is_dict_record(part):
                 what = f"a dict that serves as a record, in `self.{field.name}`"
                 raise SpecError(UnknownOrder(what, "use a dataclass instead", span=field.span))
-            if isinstance(part, ty.MapType) and not part.frozen:
-                stored.append((field, part))
-        # If each such dict is a whole field, it may suffice to change single variables.
-        if all(
-            part is field.type and is_plain_dict(part) and not part.is_ordered
-            for field, part in stored
-        ):
-            fields = {field.name for field, _ in stored}
+
+    def rewrites(self) -> Iterator[Callable[[], Typed]]:
+        """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower.
+
+        Each starts from the same module, and raises `SpecError` when called if it does not apply.
+        Requires: `reject_dict_records` has passed.
+        """
+        module = self._module
+        stored = [kept for kept in self._kept if kept.is_mutable_dict]
+        # By variable: list just these fields, and then the local dicts as well.
+        if all(map(_KeptOrder.can_list_by_variable, stored)):
+            fields = {kept.field.name for kept in stored}
             yield partial(keep_insertion_order, module, fields, with_locals=False)
             yield partial(keep_insertion_order, module, fields, with_locals=True)
-        # Otherwise choose dicts by type: the stored ones, then also the iterated ones that are not
-        # fields, and then all iterated ones.
+
+        # By type: list the stored dicts, and then more and more of the iterated ones.
         nodes = list(CallGraph().all_nodes(with_all_claim_bodies(module)))
-        viewed = [node.operand for node in nodes if isinstance(node, VIEWS)]
-        inner = [table for table in viewed if not isinstance(table, FieldRead)]
-        for tables in ((), inner, viewed) if stored else (inner, viewed):
-            seeds = [*(part for _, part in stored), *(table.type for table in tables)]
+        stored_types = [kept.type for kept in stored]
+        if stored_types:
+            yield partial(self._list_by_type, stored_types, nodes)
+        iterated = [node.operand for node in nodes if isinstance(node, VIEWS)]
+        iterated_non_fields = [table for table in iterated if not isinstance(table, FieldRead)]
+        for tables in (iterated_non_fields, iterated):
+            seeds = stored_types + [table.type for table in tables]
             yield partial(self._list_by_type, seeds, nodes)
 
     def _list_by_type(self, seeds: Sequence[ty.Type], nodes: Sequence[Node]) -> Typed:
         """List the dicts of these types, and of all types from or to which they may flow."""
+        module = self._module
+        lister = self._lister_for(seeds, nodes)
+        self._reject_unlistable(lister, nodes)
+        # Sorting is written in terms of dicts, so it is added before they become lists.
+        with_sorting = partial(self._with_sorting, lister)
+        actions = tuple(
+            replace(action, function=with_sorting(action.function)) for action in module.actions
+        )
+        return lister.visit(Typed(replace(module, init=with_sorting(module.init), actions=actions)))
+
+    def _lister_for(self, seeds: Sequence[ty.Type], nodes: Sequence[Node]) -> DictLister:
+        """Return the rewriter that lists the dict types connected with `seeds` by assignability.
+
+        Both sides of an assignment need the same representation.  To list a type needlessly adds no
+        states, because `_with_sorting` removes the orders that the tier lacks.
+        """
         module = self._module
         types = {getattr(node, "type", ty.NONE) for node in (*nodes, *module.fields)}
         tables = {_shape(table) for type_ in types for table in find_types(ty.MapType, type_)}
@@ -164,7 +197,11 @@ class StoredOrders:
         def is_chosen(table: ty.MapType) -> bool:
             return table not in frames and _shape(table) in chosen
 
-        lister = DictLister(is_chosen)
+        return DictLister(is_chosen)
+
+    def _reject_unlistable(self, lister: DictLister, nodes: Sequence[Node]) -> None:
+        """Raise `SpecError` if a listed dict cannot be stored, or may get the wrong order."""
+        module = self._module
         for field in module.fields:
             if not can_list_state(replace(module, fields=(field,)), lister):
                 hint = "keep it out of tuples, frozen records and unions with a list"
@@ -174,11 +211,6 @@ class StoredOrders:
                 what = "a `defaultdict` that one statement reads at two keys"
                 hint = "read each key in a statement of its own"
                 raise SpecError(UnknownOrder(what, hint, span=node.span))
-        step = partial(self._with_sorting, lister)
-        actions = tuple(
-            replace(action, function=step(action.function)) for action in module.actions
-        )
-        return lister.visit(Typed(replace(module, init=step(module.init), actions=actions)))
 
     def _with_sorting(self, lister: DictLister, step: Function) -> Function:
         """Return a step that ends by sorting the listed dicts whose order the tier drops.
@@ -188,10 +220,11 @@ class StoredOrders:
         """
         sorting: list[Stmt] = []
         for name, type_ in block_effects(step.body).fields.items():
-            value = read_variable(place := FieldPlace(name, type_, span=step.span))
-            copy = lister.sort_dicts(value, self._field_mask(name))
-            if copy is not value:
-                sorting.append(Assign(place, copy, span=step.span))
+            place = FieldPlace(name, type_, span=step.span)
+            value = read_variable(place)
+            sorted_value = lister.sort_dicts(value, self._field_mask(name))
+            if sorted_value is not value:  # With nothing to sort, it returns its argument.
+                sorting.append(Assign(place, sorted_value, span=step.span))
         body = expand_statements(
             step.body,
             lambda statement: (

@@ -27,11 +27,14 @@ then fails to lower, and the spec runs on CPython.
 
 Invariant: no caught `raise` remains, and no statement of the `try` or its `else` runs after a
 handler.  A `raise` that cannot be exposed is reported (MC124), since it would otherwise be an
-evaluation error that CPython does not have.  A `Fail` is identified by its span, for which
-`context.raised` has the class.
+evaluation error that CPython does not have.
 
-The lowering of statements calls `lower_user_try` through `Visitors`.
-Tests: `tests/differential/constructs/test_function_forms.py`.
+Inlining copies a `Fail` but keeps its span, so the span identifies the `raise` statement in the
+source.  `context.raised` has its class.
+
+Tests: `test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier` and
+`test_a_near_miss_is_left_to_the_python_tier`, in
+`tests/differential/constructs/test_function_forms.py`.
 """
 
 from __future__ import annotations
@@ -53,7 +56,7 @@ from modelcheck.compiler.lowering.statements.messages import bind_exception, sav
 from modelcheck.compiler.references.inlining import Body, inline_body
 from modelcheck.compiler.references.variables import NameSupply, local_names
 from modelcheck.ir import stmt as st
-from modelcheck.ir.expr import Call, Literal
+from modelcheck.ir.expr import Call, Expr, Literal
 from modelcheck.ir.traversal import find_nodes
 from modelcheck.ir.types import BOOL
 from modelcheck.loader.errors.expressions import TryStatement
@@ -75,7 +78,11 @@ def lower_user_try(
     Raises: `LoweringError` (MC124) if a helper that raises cannot be inlined.
     """
     before = flow.save_flow_state(scope)
-    (body, falls_through), raises = _lower_try_body(node, sum(caught.values(), ()), scope)
+    all_classes = sum(caught.values(), ())
+    with _catching(all_classes, scope.context):
+        body, falls_through = dispatch.lower_block(node.body, scope)
+        body = _expose_raises(body, _unused_names(body, scope), scope.context)
+        raises = caught_raises(scope.context, *body)  # by this `try` or an outer one
     scope.local_names |= local_names(body)
     otherwise: Body = ()
     if falls_through:
@@ -94,9 +101,8 @@ def lower_user_try(
         lower_copy = partial(exits.lower_handler, handler, classes[0])
         handlers |= dict.fromkeys(spans, lower_copy)
         if not (spans or handler.name):
-            # The handler never runs, and its code is dropped.  But if it suspends a process, only
-            # lowering it infers the types of the locals that are saved there.
-            lower_copy((st.Fail(""),))
+            exits.infer_types_of_unreachable(handler, classes[0])
+    # This lowers the copies of the handlers, so only then does `exits` have all paths.
     body = _with_handlers(body, handlers, otherwise, splits=count())
     return body, exits.join()
 
@@ -105,7 +111,8 @@ class _Exits:
     """The paths out of a `try`: one through its `else`, and one through each copy of a handler.
 
     A *flow state* is what a scope knows at one point: which locals are assigned, and which types
-    are narrowed.  Each handler overwrites that of the scope, and `join` sets the final one.
+    are narrowed.  Each copy of a handler starts from the flow state before the `try`, so none sees
+    that of another.  `join` sets the final one.
     """
 
     def __init__(self, node: ast.Try, scope: Scope, before: flow.FlowState) -> None:
@@ -130,6 +137,14 @@ class _Exits:
         self.add(is_reachable=falls_through)
         return (*stores, *block)
 
+    def infer_types_of_unreachable(self, handler: ast.ExceptHandler, cls: type) -> None:
+        """Lower a handler that no `raise` reaches, and drop its code.
+
+        If it suspends a process, only lowering it infers the types of the locals saved there.
+        """
+        raise_without_attributes = (st.Fail(why=""),)
+        self.lower_handler(handler, cls, raise_without_attributes)
+
     def join(self) -> bool:
         """Give the scope what holds after every path; return whether one falls through."""
         flow.restore_flow_state(self._scope, flow.merge_flow_states(self._ends, self._before))
@@ -148,6 +163,7 @@ def _bound_exception(
     # The class only words diagnostics.  The entry stays, so that a later use of the name gets one.
     scope.exceptions[name] = cls
     attributes: dict[str, ast.expr] = {}
+    # These are the assignments to `raised.*` with which `raising` ends, before its `Fail`.
     for attribute, local in saved_attributes(raising):
         scope.declare(local.name, local.type)
         attributes[attribute] = ast.copy_location(ast.Name(local.name), handler)
@@ -181,49 +197,32 @@ def _catching(classes: tuple[type, ...], context: LoweringContext) -> Generator[
         context.functions = context.functions | cached_helpers
 
 
-def _lower_try_body(
-    node: ast.Try, classes: tuple[type, ...], scope: Scope
-) -> tuple[Block, dict[Span, st.Fail]]:
-    """Return the body with its `raise`s exposed, and those that this or an outer `try` catches."""
-    with _catching(classes, scope.context):
-        body, falls_through = dispatch.lower_block(node.body, scope)
-        # A `NameSupply` avoids the names of a function, so declare the locals in a dummy one.
-        parameters = (st.Parameter(name, BOOL) for name in {*scope.locals, *scope.local_names})
-        names = NameSupply(st.Function("", tuple(parameters), body, None))
-        body = _expose_raises(body, names, scope)
-        return (body, falls_through), caught_raises(scope.context, *body)
+def _unused_names(body: Body, scope: Scope) -> NameSupply:
+    """Return a supply of names that collide with no local of `body` or `scope`."""
+    # A `NameSupply` takes a function, of which it reads only the names of parameters and locals.
+    parameters = tuple(st.Parameter(name, BOOL) for name in {*scope.locals, *scope.local_names})
+    return NameSupply(st.Function(name="", parameters=parameters, body=body, result=None))
 
 
-def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
-    """Return `body` with no caught `raise` inside a helper or a loop."""
+def _expose_raises(body: Body, names: NameSupply, context: LoweringContext) -> Body:
+    """Return `body` with no caught `raise` inside a helper or a loop.  It only reads `context`."""
     result: list[st.Stmt] = []
     for statement in body:
-        raises = caught_raises(scope.context, statement)
+        raises = caught_raises(context, statement)  # also those in its callees
         match statement:
             case _ if not raises or isinstance(statement, st.Fail):
                 result.append(statement)
-            case st.If(test, then, otherwise) if not caught_raises(scope.context, test):
-                branches = (_expose_raises(branch, names, scope) for branch in (then, otherwise))
-                result.append(st.If(test, *branches, span=statement.span))
-            case st.For(iterable=items) if not caught_raises(scope.context, items):
-                # Each `raise` becomes `raised = True; break`, with `if raised: raise` at the exit.
-                exits: _Handlers = {}
-                tests: list[st.Stmt] = []
-                for span, failure in raises.items():
-                    flag = names.save(Literal(False, BOOL, span=span), "raised", result)
-                    place = st.LocalPlace(flag.name, BOOL, span=span)
-                    store = st.Assign(place, Literal(True, BOOL, span=span), span=span)
-                    exits[span] = lambda _, store=store: (store, st.Break(span=store.span))
-                    tests.append(st.If(flag, (failure,), (), span=span))
-                exposed = _expose_raises(statement.body, names, scope)
-                inner = _with_handlers(exposed, exits, otherwise=(), splits=count())
-                result += replace(statement, body=inner), *tests
-            case st.CallStmt(call, target) | st.Assign(target, call, in_place=False) if (
-                isinstance(call, Call)
-                and not call.old
-                and (inlined := inline_body(call, target, names, tail=None))
-            ):
-                result += _expose_raises(inlined, names, scope)
+            case st.If(test, then, otherwise) if not caught_raises(context, test):
+                then = _expose_raises(then, names, context)
+                otherwise = _expose_raises(otherwise, names, context)
+                result.append(st.If(test, then, otherwise, span=statement.span))
+            case st.For(iterable=items) if not caught_raises(context, items):
+                result += _raise_after_loop(statement, raises, names, context)
+            case (
+                st.CallStmt(call, result=target)
+                | st.Assign(place=target, value=call, in_place=False)
+            ) if inlined := _inline(call, target, names):
+                result += _expose_raises(inlined, names, context)
             case _:
                 hint = (
                     f"`{next(iter(raises.values())).why}` is raised from here: call a method "
@@ -231,6 +230,37 @@ def _expose_raises(body: Body, names: NameSupply, scope: Scope) -> Body:
                 )
                 raise LoweringError(TryStatement(hint, span=statement.span))
     return tuple(result)
+
+
+def _inline(value: Expr, target: st.Place | None, names: NameSupply) -> Body | None:
+    """Return the statements for `target = value`, if `value` is a call that can be inlined."""
+    # An `old` call is evaluated in the state before the step, which inlined code would not be.
+    if not isinstance(value, Call) or value.old:
+        return None
+    # `tail` would be the code with which to continue after a `return` from a loop of the helper.
+    return inline_body(value, target, names, tail=None)
+
+
+def _raise_after_loop(
+    loop: st.For, raises: Mapping[Span, st.Fail], names: NameSupply, context: LoweringContext
+) -> Body:
+    """Turn each `raise` in `loop` into `raised = True; break`, and add `if raised: raise`."""
+    before: list[st.Stmt] = []
+    breaks: _Handlers = {}
+    after: list[st.Stmt] = []
+    for span, failure in raises.items():
+        flag = names.save(Literal(False, BOOL, span=span), "raised", out=before)
+        place = st.LocalPlace(flag.name, BOOL, span=span)
+        set_flag = st.Assign(place, Literal(True, BOOL, span=span), span=span)
+        breaks[span] = _replace_by(set_flag, st.Break(span=span))
+        after.append(st.If(flag, then=(failure,), otherwise=(), span=span))
+    exposed = _expose_raises(loop.body, names, context)
+    body = _with_handlers(exposed, breaks, otherwise=(), splits=count())
+    return (*before, replace(loop, body=body), *after)
+
+
+def _replace_by(*statements: st.Stmt) -> Callable[[Body], Body]:
+    return lambda _raising: statements
 
 
 def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body, splits: Iterator[int]) -> Body:
@@ -243,7 +273,9 @@ def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body, splits: Ite
     for index, statement in enumerate(body):
         match statement:
             case st.Fail(span=span) if span in handlers:
-                return (*body[:index], *handlers[span](body[: index + 1]))
+                raising = body[: index + 1]
+                replacement = handlers[span](raising)
+                return (*body[:index], *replacement)
             case st.Fail() | st.Return() | st.Break() | st.Continue():
                 return body[: index + 1]
             case st.If(test, then, orelse) if any(

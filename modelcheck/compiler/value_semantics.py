@@ -16,15 +16,9 @@ The stages run in this order:
    original form.
 6. A spec with monotonic sorts must be invariant under shifting them.
 
-Invariant: a module without violations means what the class does.  The exception is a module with
-`loaded.defers_order_checks`, an *accelerator*, whose orders `accelerator.py` checks later.
-
-Stores identify a spec by its IR, so a stronger rewrite applies only where the simpler one fails.
-`inference.uses(Fallback.OBJECTS)` guards those rewrites.  If it returns false, it also asks
-`attempts.py` for another attempt in which it is true, so it must be the last test of a condition.
-
-A *presumption* is a guess that compiled code tests at run time.  `loaded.presumed_integers` is
-nonempty if the command allows them, empty once one has failed, and otherwise `None`.
+Invariant: a module without violations means what the class does.  The exception is an
+*accelerator*: compiled code for a spec that otherwise runs on CPython because it may observe an
+order.  It has `loaded.defers_order_checks`, and `accelerator.py` checks its orders later.
 
 Passes that few specs need are imported where they are used, to save start-up time.
 Tests: `tests/unit/compiler/checks/`, `tests/differential/constructs/test_saved_references.py`.
@@ -68,10 +62,6 @@ class Checked(NamedTuple):
     violations: tuple[Diagnostic, ...]
 
     @property
-    def alias_violations(self) -> list[Diagnostic]:
-        return [error for error in self.violations if isinstance(error, ALIAS_DIAGNOSTICS)]
-
-    @property
     def non_order_violations(self) -> tuple[Diagnostic, ...]:
         return tuple(error for error in self.violations if not isinstance(error, ORDER_DIAGNOSTICS))
 
@@ -92,15 +82,18 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
     graph = CallGraph()
     unshared = _without_references(lowered, context, graph)
     # An object that is still shared may be one that a process holds across a `yield`.
-    held = unshared.alias_violations
-    if held and context.inference.uses(Fallback.OBJECTS):
+    held = _alias_violations(unshared.violations)
+    if held and _request_stronger_rewrites(context.inference):
         keyed = _with_keyed_frames(lowered, context, graph) or unshared
         unshared = Checked(keyed.module, with_saved_locals(keyed.violations, keyed.module))
 
     module, violations = _with_known_orders(unshared, context)
-    if held and violations and not unshared.non_order_violations:
-        # Order violations alone would promise an accelerator, but that cannot use stage 3.
-        violations = (*violations, *map(as_held_object, with_saved_locals(held, lowered)))
+    is_fixed_by_stage_3 = bool(held) and not unshared.non_order_violations
+    if is_fixed_by_stage_3 and violations:
+        # Only order violations are left, which would promise an accelerator.  But that cannot use
+        # stage 3: `test_a_held_object_is_named_if_it_prevents_the_acceleration`.
+        held_locals = with_saved_locals(held, lowered)  # the same notes, naming the user's locals
+        violations = (*violations, *map(as_held_object, held_locals))
 
     if has_record_places(with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
@@ -111,9 +104,29 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
     return Checked(module, violations)
 
 
+def _request_stronger_rewrites(inference: Inference) -> bool:
+    """Return whether they are on.  If not, and this attempt fails, `attempts.py` retries with them.
+
+    Call it only once a simpler rewrite has failed.  Stores identify a spec by its IR, so a spec
+    that compiles without them must keep doing so:
+    `test_a_spec_that_compiles_without_following_lists_keeps_its_released_digest`.
+    """
+    return inference.uses(Fallback.OBJECTS)
+
+
+def _allows_presumptions(loaded: LoadedFile) -> bool:
+    """Return whether the compiler may make a *presumption*: a guess that is tested at run time."""
+    return bool(loaded.presumed_integers)  # This one option governs presumptions of every kind.
+
+
+def _has_failed_presumption(loaded: LoadedFile) -> bool:
+    """Return whether the spec is being compiled again because a search has refuted a guess."""
+    return loaded.presumed_integers == frozenset()  # It is `None` if the command makes no guesses.
+
+
 def _without_references(lowered: Typed, context: LoweringContext, graph: CallGraph) -> Checked:
     """Replace references by their places, and run the general checks (stage 2)."""
-    # A context has only one module, so it can cache this for the check of the accelerator.
+    # The cache only saves time: an accelerator checks the same `lowered` with a copy of `context`.
     if context.resolved_aliases is None:
         context.resolved_aliases = _resolve_aliases(lowered, graph, context.inference)
     module, aliases = context.resolved_aliases
@@ -169,11 +182,14 @@ def _resolve_aliases(
     original: Typed, graph: CallGraph, inference: Inference
 ) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Replace references by places until no mutation has an alias; return the aliases left."""
-    module, is_precise = original, inference.fallback >= Fallback.OBJECTS
+    module = original
+    is_precise = inference.fallback >= Fallback.OBJECTS  # The stronger rewrites are already on.
     aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
     # The second try also follows objects through temporary lists.  Each starts from the original.
     for by_keys in (False, True):
-        if not _has_aliases(aliases) or (by_keys and not inference.uses(Fallback.OBJECTS)):
+        if not _alias_violations(aliases):
+            break
+        if by_keys and not _request_stronger_rewrites(inference):
             break
         from modelcheck.compiler.references.propagation import resolve_references  # start-up time
 
@@ -191,13 +207,13 @@ def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph
     A *frame* holds the locals of a suspended process: see `references/frames.py`.  `module` must be
     the one from before `_resolve_aliases`, since the rewrite resolves references itself.
 
-    On success, `context` gets the classes of the references, and becomes speculative.
+    On success, `context` gets the classes of the references, and records the presumption.
     """
     from modelcheck.compiler.references import frames, validity_checks  # start-up time
 
     # The rewrite needs a presumption.  An accelerator must have the states that the class has on
     # CPython, whose frames hold objects.
-    if not context.loaded.presumed_integers or context.is_for_accelerator():
+    if not _allows_presumptions(context.loaded) or context.is_for_accelerator():
         return None
     if (rewritten := frames.with_references(module)) is None:
         return None
@@ -213,8 +229,8 @@ def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph
     return Checked(result, violations)
 
 
-def _has_aliases(violations: Iterable[Diagnostic]) -> bool:
-    return any(isinstance(violation, ALIAS_DIAGNOSTICS) for violation in violations)
+def _alias_violations(violations: Iterable[Diagnostic]) -> list[Diagnostic]:
+    return [error for error in violations if isinstance(error, ALIAS_DIAGNOSTICS)]
 
 
 def _without_ordered_dicts(module: Typed, context: LoweringContext) -> Typed:
@@ -238,13 +254,16 @@ def _refine_order(
 ) -> Checked:
     """Check the iteration orders again, more precisely; the `others` violations stand."""
     plain = _recheck_orders(module, others, follows_calls=False)
-    # The extended analysis rests on a presumption, so it is off once one has failed.
-    has_misspeculated = context.loaded.presumed_integers == frozenset()
-    if len(plain.violations) > len(others) and not has_misspeculated:
-        extended = _recheck_orders(module, others, follows_calls=True)
-        if extended.violations or context.inference.uses(Fallback.OBJECTS):
-            return extended
-    return plain
+    has_order_violations = len(plain.violations) > len(others)
+    # The extended analysis, which follows lists through calls, rests on a presumption.
+    if not has_order_violations or _has_failed_presumption(context.loaded):
+        return plain
+    extended = _recheck_orders(module, others, follows_calls=True)
+    if extended.violations:  # Both fail, so report only what the more precise one finds.
+        return extended
+    if _request_stronger_rewrites(context.inference):
+        return extended
+    return plain  # This attempt fails, and the requested one gets `extended`.
 
 
 def _recheck_orders(

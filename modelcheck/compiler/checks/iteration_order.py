@@ -14,11 +14,15 @@ of its operand.  In the second line `len` does, so the comprehension may iterate
 first nothing does, which is a *leak*.  In the third, `rewrites/order_refinement.py` has *marked*
 the type of `voters` as unordered, and each read of it is checked like the comprehension.
 
-Invariant: an operation observes the order of its operands unless `_LeakFinder.find` lists it.  A
-missing case only keeps a spec from compiling; a wrong one can give a false `holds`.
+`has_defined_order(expr)` is false for a set, dict, `Counter` or symmetric sort, and for a list that
+is built from one.  `is_marked(type)` is true for a marked list, and for a union or tuple with one.
 
-`checks/driver.py` and the accelerator run this check.  `loop_commutativity.py` does the same for
-the bodies of `for` statements.  Tests: `tests/unit/compiler/checks/test_checks_symmetry.py`.
+Invariant: an operation observes the order of its operands unless `_LeakFinder.find` lists it.  A
+missing case only keeps a spec from compiling.  A wrong one can give a false `holds`, so give each
+new case a near miss in `test_order_dependent_code_is_rejected`.
+
+`loop_commutativity.py` does the same for the bodies of `for` statements.
+Tests: `tests/unit/compiler/checks/test_checks_symmetry.py`.
 """
 
 from __future__ import annotations
@@ -88,38 +92,47 @@ def check_order_independence(
     }
     diagnostics: list[Diagnostic] = []
     for function in call_graph.all_functions(module):
-        leaks = _find_leaks_in_places(call_graph.nodes(function))
-        diagnostics += (_order_dependence(function, *leak) for leak in leaks)
+        problems: list[_Leak | Diagnostic] = [*_find_leaks_in_places(call_graph.nodes(function))]
         consumed = {id(operand) for operand in _unordered_operands(function)}
-        for expr in filter(_needs_check, top_level_expressions(function)):
-            leaks = _LeakFinder(orders).find(expr, order_ignored=id(expr) in consumed)
-            diagnostics += (_order_dependence(function, *leak) for leak in leaks)
-            for node in walk(expr):
-                diagnostics += _check_node(node, symmetric)
+        for expr in filter(_may_have_problems, top_level_expressions(function)):
+            problems += _find_problems(expr, orders, symmetric, order_ignored=id(expr) in consumed)
+        for problem in problems:
+            if isinstance(problem, _Leak):
+                diagnostics.append(_order_dependence(function, problem.iterable, problem.span))
+            else:
+                diagnostics.append(problem)
     return tuple(dict.fromkeys(diagnostics))
 
 
-@memoised
-def _needs_check(expr: Expr) -> bool:
-    """Return whether an expression may have a diagnostic, even in the least favourable context.
+def _find_problems(
+    expr: Expr, orders: ListOrders | None, symmetric: set[str] | None, *, order_ignored: bool
+) -> Iterator[_Leak | Diagnostic]:
+    """Run every check of an expression.  A new one belongs here."""
+    yield from _LeakFinder(orders).find(expr, order_ignored=order_ignored)
+    for node in walk(expr):
+        yield from _check_node(node, symmetric)
 
-    The check is repeated after each rewrite, which leaves most expressions as they are.  The result
-    is cached on `expr`, so it must not depend on the module.  A new check of expressions must be
-    reached from here too, or it is skipped.
+
+@memoised
+def _may_have_problems(expr: Expr) -> bool:
+    """Run the same checks in the least favourable context, so that the result suits any module.
+
+    This only saves time: the checks follow each rewrite, which leaves most expressions as they are.
     """
-    has_leak = any(_LeakFinder(orders=None).find(expr))
-    return has_leak or any([*_check_node(node, symmetric=None)] for node in walk(expr))
+    problems = _find_problems(expr, orders=None, symmetric=None, order_ignored=False)
+    return next(problems, None) is not None
 
 
 def _unordered_operands(function: Function) -> Iterator[Expr]:
     """Yield the operands whose statement ignores their order, or passes them on as marked."""
     for node in walk_statements(function.body):
         match node:
-            case Assign(LocalPlace(_, type_), value) | CallStmt(value, LocalPlace(_, type_)) if (
-                is_marked(type_)
-            ):
+            case (
+                Assign(place=LocalPlace(type=type_), value=value)
+                | CallStmt(call=value, result=LocalPlace(type=type_))
+            ) if is_marked(type_):
                 yield value
-            case CallStmt(call, None):
+            case CallStmt(call, result=None):
                 yield call
             case Return(value) if value is not None and is_marked(function.result):
                 yield value
@@ -156,6 +169,9 @@ def _check_node(node: Node, symmetric: set[str] | None) -> Iterator[Diagnostic]:
             pass
 
 
+# --- Leaks (MC186).
+
+
 class _LeakFinder:
     """Finds the lists that are built from unordered iterables, and whose order is observed."""
 
@@ -163,13 +179,16 @@ class _LeakFinder:
         self._orders = orders
 
     def find(self, expr: Expr, *, order_ignored: bool = False) -> Iterator[_Leak]:
-        """Yield the leaks in `expr`; with `order_ignored`, its consumer cannot see its order."""
+        """Yield the leaks in `expr`; with `order_ignored`, its consumer cannot see its order.
+
+        No two cases overlap, apart from the default.
+        """
         if self._orders and self._orders.is_ordered(expr) and not has_defined_order(expr):
             # It is built from unordered collections, but `list_orders.py` has shown that it comes
             # out the same in every order, so its consumer may observe it.
             order_ignored = True
         match expr:
-            case ex.Local(_, type_) if is_marked(type_) and not order_ignored:
+            case ex.Local(type=type_) if is_marked(type_) and not order_ignored:
                 yield from _first_leak(expr, [expr])
             case ex.Call(callee, arguments):
                 if is_marked(callee.result) and not order_ignored:
@@ -178,12 +197,10 @@ class _LeakFinder:
                 for parameter, argument in zip(callee.parameters, arguments, strict=True):
                     yield from self.find(argument, order_ignored=is_marked(parameter.type))
             # `items == []` and `items is None` have the same result in any order.
-            case ex.Compare(ex.Relation.EQ | ex.Relation.NE, operand, ex.ListLiteral(())):
-                yield from self.find(operand, order_ignored=True)
-            case ex.Compare(_, operand, ex.Literal(None)) if isinstance(
-                operand.type, ty.UnionType
-            ) and is_marked(operand.type):
-                yield from self.find(operand, order_ignored=True)
+            case ex.Compare(op=ex.Relation.EQ | ex.Relation.NE, right=ex.ListLiteral(elements=())):
+                yield from self.find(expr.left, order_ignored=True)
+            case ex.Compare(left=left, right=ex.Literal(None)) if _is_marked_union(left.type):
+                yield from self.find(left, order_ignored=True)
             # A marked tuple carries an unordered list, as in `return count, voters`.
             case ex.MakeRecord(values, type_) if is_marked(type_):
                 for value in values:
@@ -197,11 +214,16 @@ class _LeakFinder:
                     yield from _first_leak(expr, [generator.iterable for generator in generators])
                 yield from self.find(element)
                 yield from self._in_generators(generators, order_ignored=order_ignored)
-            case ex.Convert(operand, ty.ListType()) | ex.Subsets(operand):
+            # `list(x)` and the list of the subsets of `x` take their order from `x`.
+            case ex.Convert(operand, type=ty.ListType()) | ex.Subsets(operand):
                 if not order_ignored:
                     yield from _first_leak(expr, [operand])
                 yield from self._in_operands(expr, skipped=operand)
                 yield from self.find(operand, order_ignored=True)
+            # Any other conversion, such as `set(x)`, drops the order.
+            case ex.Convert(operand) if not isinstance(expr.type, ty.ListType):
+                yield from self.find(operand, order_ignored=True)
+            # The result has no order.  `Quantified` is `any` or `all`.
             case ex.SetComprehension() | ex.MapComprehension() | ex.Quantified():
                 yield from self._in_operands(expr)
                 yield from self._in_generators(expr.generators, order_ignored=True)
@@ -216,17 +238,15 @@ class _LeakFinder:
             # That falls to the default case, which demands an order of the operand.
             case ex.Narrow(operand) if not has_defined_order(expr):
                 yield from self.find(operand, order_ignored=order_ignored)
-            # These have the same outcomes for every permutation of `operand`.  For `Convert`, that
-            # is true only because an earlier case has taken the conversions to a list.
+            # These have the same outcomes for every permutation of `operand`.
             case (
                 ex.Size(operand)
                 | ex.Sum(operand)
-                | ex.MinMax(_, operand)
+                | ex.MinMax(operand=operand)
                 | ex.UniqueElement(operand)
                 | ex.Sorted(operand)
-                | ex.Convert(operand)
                 | ex.OneOf(operand)
-                | ex.Membership(_, operand)
+                | ex.Membership(container=operand)
                 | ex.CountOf(operand)
             ):
                 yield from self._in_operands(expr, skipped=operand)
@@ -251,12 +271,19 @@ class _LeakFinder:
                 yield from self.find(condition)
 
 
+def _is_marked_union(type_: ty.Type) -> bool:
+    return isinstance(type_, ty.UnionType) and is_marked(type_)
+
+
 def _first_leak(expr: Expr, iterables: list[Expr]) -> Iterator[_Leak]:
     """Yield a leak at `expr` for the first of `iterables` that has no order, if there is one."""
     for iterable in iterables:
         if not has_defined_order(iterable):
             yield _Leak(iterable, expr.span)
             return
+
+
+# --- The origin and wording of a leak.
 
 
 def _order_dependence(function: Function, iterable: Expr, span: Span) -> checks.OrderDependentList:
@@ -312,11 +339,16 @@ def _origins(origin: _Origin) -> list[_Origin]:
     expr, body = origin
     parts: Sequence[Expr] = ()
     match expr:
-        case ex.Keys(part) | ex.MapValues(part) | ex.Items(part) | ex.Convert(part, ty.ListType()):
+        case (
+            ex.Keys(part)
+            | ex.MapValues(part)
+            | ex.Items(part)
+            | ex.Convert(operand=part, type=ty.ListType())
+        ):
             parts = [part]
         case ex.ListComprehension(generators=generators):
             parts = [generator.iterable for generator in generators]
-        case ex.Concat(left, right) | ex.Conditional(_, left, right):
+        case ex.Concat(left, right) | ex.Conditional(then=left, otherwise=right):
             parts = [part for part in (left, right) if part.type != ty.NONE]
         case ex.Narrow() | ex.Attribute() | ex.MakeRecord() if is_marked(expr.type):
             parts = [*filter(holds_unordered_list, filter(is_expr, children(expr)))]
@@ -352,7 +384,7 @@ def _name(collection: Expr) -> str:
     match collection:
         case ex.FieldRead(name):
             return f"self.{name}"
-        case ex.Attribute(_, name) | ex.Local(name) | ex.Constant(name) if name.isidentifier():
+        case ex.Attribute(name=name) | ex.Local(name) | ex.Constant(name) if name.isidentifier():
             return name
         case _:
             return ""
@@ -366,6 +398,9 @@ def _describe_iterable(iterable: Expr) -> str:
     if isinstance(source.type, ty.SetType | ty.MapType | ty.BagType):
         return f"`{name}`" if name else f"a {ty.show_type(source.type)}"
     return f"the collection that fills `{name}`" if name else "a set, dict or symmetric sort"
+
+
+# --- Colliding keys (MC190).
 
 
 def _check_key_collisions(expr: ex.MapComprehension) -> Iterator[Diagnostic]:
@@ -392,22 +427,25 @@ def _determined_variables(expr: ex.MapComprehension) -> list[set[str]]:
 
     Iterations conflict if they write different values to one key.  The walk goes backwards from the
     key, and forgets a name at the generator that binds it.  So the key of
-    `{q: v for q, v in table.items() for q in [0]}` determines only the second `q`.
+    `{q: v for q, v in table.items() for q in [0]}` determines only the second `q`:
+    `test_a_key_determines_only_the_last_binding_of_a_name`.  A smaller set is always safe.
     """
     determined = _determined_by_key(expr.key)
     targets = generator_targets(expr.generators)
-    may_conflict = not determined.issuperset(targets.intersection(used_local_names(expr.value)))
+    # If the key determines the value, as in `{q: f(q) ...}`, no iterations conflict.  Any result is
+    # then true, so no name has to be forgotten.
+    value_variables = targets.intersection(used_local_names(expr.value))
+    key_determines_value = determined.issuperset(value_variables)
     by_generator: list[set[str]] = []
     for generator in reversed(expr.generators):
         determined.update(*(_fixed_by(test, targets) for test in generator.conditions))
         own = determined.intersection(generator.targets)
         by_generator.insert(0, own)
-        if may_conflict:
+        if not key_determines_value:
             determined -= own
+        has_all_parts = generator.unpack and own.issuperset(generator.targets)
         match generator.iterable:  # In `for a, b in [pair]`, `a` and `b` determine `pair`.
-            case ex.ListLiteral((ex.Local(unpacked),)) if generator.unpack and own.issuperset(
-                generator.targets
-            ):
+            case ex.ListLiteral(elements=[ex.Local(unpacked)]) if has_all_parts:
                 determined.add(unpacked)
             case _:
                 pass
@@ -419,7 +457,7 @@ def _fixed_by(condition: Expr, targets: set[str]) -> set[str]:
     match condition:
         case ex.And(operands):
             return set[str]().union(*(_fixed_by(operand, targets) for operand in operands))
-        case ex.Compare(ex.Relation.EQ, left, right):
+        case ex.Compare(op=ex.Relation.EQ, left=left, right=right):
             return {
                 name
                 for variable, value in ((left, right), (right, left))
@@ -443,14 +481,14 @@ def _determined_by_key(key: Expr) -> set[str]:
             return set()
 
 
+# --- A choice for each element (MC191).
+
+
 def _check_choices_in_unordered(expr: _Comprehension) -> Iterator[Diagnostic]:
     """Report a comprehension that makes a choice for each element of an unordered iterable.
 
     A choice is a `oneof`.  A whole sort (a `Domain`) is exempt, since every engine goes through it
     in the order of its elements, and all combinations of choices are explored.
-
-    Released specs may have a helper choose for each element if the first iterable chooses too.
-    These must keep compiling, so they are reported only if the order may matter.
     """
     first, *rest = expr.generators
     for generator in expr.generators:
@@ -460,12 +498,22 @@ def _check_choices_in_unordered(expr: _Comprehension) -> Iterator[Diagnostic]:
         # Leave out the first iterable.  It is evaluated once, so it may contain a choice.
         placeholder = ex.Local("the iterable", first.iterable.type)
         repeated = replace(expr, generators=(replace(first, iterable=placeholder), *rest))
-        is_rejected = _order_may_matter if may_choose(first.iterable) else may_choose
         if chosen := [*find_nodes(ex.OneOf, repeated)]:
             yield checks.ChoiceInUnordered(what, span=chosen[0].span)
-        elif is_rejected(repeated):
+        elif _has_rejected_helper_choice(repeated, first.iterable):
             yield checks.ChoiceInUnordered(what, span=expr.span)
         return
+
+
+def _has_rejected_helper_choice(repeated: _Comprehension, first_iterable: Expr) -> bool:
+    """Return whether a helper chooses for each element, in a way that is not compiled.
+
+    Releases compile that if the first iterable chooses too, so there it is rejected only if it must
+    be: `test_a_helper_may_choose_in_a_chosen_set_unless_the_order_may_matter`.
+    """
+    if may_choose(first_iterable):
+        return _order_may_matter(repeated)
+    return may_choose(repeated)
 
 
 def _order_may_matter(expr: _Comprehension) -> bool:
@@ -493,7 +541,7 @@ def _may_lack_options(node: Node) -> bool:
             ex.Domain()
             | ex.ListLiteral((_, *_))
             | ex.SetLiteral((_, *_))
-            | ex.Subsets(_, ex.Literal(0), None)
+            | ex.Subsets(minimum=ex.Literal(0), maximum=None)
         ):
             return False
         case ex.OneOf(ex.Range(ex.Literal(int(start)), ex.Literal(int(stop)), ex.Literal(1))):

@@ -25,7 +25,9 @@ The facts presume two things, which the checks that use them verify:
 That is not circular: the facts hold up to the first operation that observes an order, so that
 operation is reported.
 
-Tests: `tests/differential/engines/test_generated_handlers.py`.
+Tests: in `tests/differential/engines/test_generated_handlers.py`,
+`test_a_nearly_symmetric_handler_is_not_compiled` lists near misses, to which a new rule adds one.
+`test_a_symmetric_handler_is_newly_compiled` guards the precision.
 """
 
 from __future__ import annotations
@@ -37,13 +39,12 @@ from functools import reduce
 
 from modelcheck.compiler.checks.dataflow import Exits, ForwardAnalysis
 from modelcheck.compiler.checks.swap_domain import (
+    ANY_CLASS,
     EMPTY_LIST,
     UNKNOWN,
-    Copy,
     ItemClass,
     Locals,
     Loop,
-    Swap,
     Value,
     classes_of,
     copies_in,
@@ -61,6 +62,16 @@ from modelcheck.ir.type_relations import element_type
 from modelcheck.passes.expr_properties import is_generator_expression
 
 
+class _LoopFacts:
+    """What is known of one node with respect to one loop around it, over all contexts so far."""
+
+    def __init__(self) -> None:
+        self.may_be_reordered = False
+        """Whether an iteration that may be exchanged evaluates the node."""
+        self.key_positions: set[Hashable] = set()
+        """Where the node has its separating copies in those iterations; `None` if it lacks one."""
+
+
 class ListOrders:
     """The facts about the nodes of a module, by identity.  Each holds in all calling contexts.
 
@@ -73,35 +84,35 @@ class ListOrders:
     """
 
     def __init__(self, module: Module) -> None:
-        self._swaps: dict[int, set[Swap]] = {}
-        """By the `id` of a node: its swaps in all contexts.  A missing node is unknown."""
-        self._positions: dict[tuple[int, int], set[Hashable]] = {}
-        """By the `id`s of a node and a loop around it: its `key_position` in each context.
-
-        The set is empty if no iteration that may be exchanged evaluates the node.
-        """
+        self._is_ordered: dict[int, bool] = {}
+        """By the `id` of a node: whether it has had no swaps in any context."""
+        self._in_loop: dict[tuple[int, int], _LoopFacts] = {}
+        """By the `id`s of a node and of a loop around it."""
         claims = module.claim_functions()
         for function in (*module.transition_functions(), *claims):
-            analysis = _SwapAnalysis(self, [])
+            analysis = _SwapAnalysis(self, callers_loops=[])
             for domain in function.domains:
                 analysis.visit_expr(domain, {})
             analysis.analyse_block(function.body, {})
 
     def record(self, node: Node, value: Value, loops: Iterable[Loop]) -> None:
         """Weaken the facts about `node` to cover one more context."""
-        self._swaps.setdefault(id(node), set()).update(value.swaps)
+        was_ordered = self._is_ordered.get(id(node), True)
+        self._is_ordered[id(node)] = was_ordered and not value.swaps
         for loop in loops:
-            positions = self._positions.setdefault((id(node), id(loop.node)), set())
-            if loop.swapped_classes:
-                positions.add(loop.key_position(value.copies))
+            facts = self._in_loop.setdefault((id(node), id(loop.node)), _LoopFacts())
+            if loop.may_be_reordered:
+                facts.may_be_reordered = True
+                facts.key_positions.add(loop.key_position(value.copies))
 
     def is_ordered(self, items: Expr) -> bool:
         """Return whether no items may change places."""
-        return self._swaps.get(id(items)) == set()
+        return self._is_ordered.get(id(items), False)
 
     def is_never_reordered(self, node: Node, loop: st.For) -> bool:
         """Return whether only iterations with a fixed place in `loop` evaluate `node`."""
-        return self._positions.get((id(node), id(loop))) == set()
+        facts = self._in_loop.get((id(node), id(loop)))
+        return facts is not None and not facts.may_be_reordered
 
     def key_positions(self, key: Expr, loop: st.For) -> set[Hashable]:
         """Return at most one position.  Keys that share it differ between exchanged iterations.
@@ -109,12 +120,15 @@ class ListOrders:
         `loop_commutativity.py` uses this to show that accesses to a dict touch different entries.
         The set is empty unless `key` separates all swaps, at the same position in every context.
         """
-        positions = self._positions.get((id(key), id(loop)), set())
+        positions = self._in_loop.get((id(key), id(loop)), _LoopFacts()).key_positions
         return positions - {None} if len(positions) == 1 else set()
 
 
 class _SwapAnalysis(ForwardAnalysis[Locals]):
-    """The analysis of one call.  It must evaluate every node, or a fact would miss a context.
+    """The analysis of one call.
+
+    A fact must cover every context of its node.  So `_transfer` evaluates all operands before it
+    picks a case, and a new case cannot skip one.
 
     For a `for` statement, `ForwardAnalysis` calls `enter_loop` once, `enter_iteration` before each
     pass over the body until the locals are stable, and then `exit_loop`.  It compares the old
@@ -141,10 +155,10 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         return state
 
     def visit_assign(self, statement: st.Assign, state: Locals) -> Locals:
-        match statement:
+        match statement.place, statement.value:
             # An append.  `loop_commutativity` lets an unordered loop neither read the list
             # nor update it in another way, so its new swaps can wait until `exit_loop`.
-            case st.Assign(st.LocalPlace(name), ex.Concat(ex.Local(read), added)) if name == read:
+            case st.LocalPlace(name), ex.Concat(left=ex.Local(read), right=added) if name == read:
                 block = self._evaluate(added, state)
                 for blocks in self.appended:
                     blocks[name] = blocks.get(name, EMPTY_LIST).join(block)
@@ -170,9 +184,13 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         return self.loops[-1].bind(state)
 
     def exit_loop(self, loop: st.For, state: Locals) -> Locals:
-        ended, after = self.loops.pop(), dict(state)
-        for name, block in self.appended.pop().items():
-            after[name] = after.get(name, UNKNOWN).join(ended.concatenate(block))
+        ended = self.loops.pop()  # `enter_loop` has pushed both.
+        appended = self.appended.pop()
+        after = dict(state)
+        for name, block in appended.items():
+            # One block for each iteration: where iterations may be exchanged, so may their items.
+            all_blocks = ended.concatenate(block)
+            after[name] = after.get(name, UNKNOWN).join(all_blocks)
         return after
 
     def analyse_branches(self, branch: st.If, state: Locals) -> tuple[Exits[Locals], Exits[Locals]]:
@@ -181,12 +199,11 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         If only `Send` items may be exchanged, the branch for `Deliver` runs at fixed places.
         """
         if isinstance(branch.test, ex.IsInstance):
-            copies = self._evaluate(branch.test.operand, state).copies
+            operand = self._evaluate(branch.test.operand, state)
             tested = classes_of(branch.test.options)
             for loop in self.loops:
-                is_whole_element = Copy(path=(), depth=loop.depth, source=()) in copies
-                # `None` stands for any class, so with it the set operations would be wrong.
-                if is_whole_element and None not in tested | loop.swapped_classes:
+                are_classes_known = ANY_CLASS not in tested | loop.swapped_classes
+                if loop.is_element(operand) and are_classes_known:
                     with self._narrowed(loop, loop.swapped_classes & tested):
                         then = self.analyse_block(branch.then, state)
                     with self._narrowed(loop, loop.swapped_classes - tested):
@@ -218,7 +235,7 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         """
         value = self._transfer(node, state)
         if is_expr(node) and has_defined_order(node):
-            value = replace(value, swaps=frozenset(), swapped_classes=frozenset())
+            value = value.in_fixed_order()
         elif is_generator_expression(node) and not is_iterated:
             value = UNKNOWN  # The interpreter sorts its items, which the swaps do not cover.
         self.facts.record(node, value, self.loops)
@@ -254,7 +271,7 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
                 _, then, otherwise = operands
                 return then.join(otherwise)
             # `a + b` and `list(a)` keep the order of each operand, and so add no exchange.
-            case ex.Concat() | ex.Convert(_, ty.ListType()):
+            case ex.Concat() | ex.Convert(type=ty.ListType()):
                 return reduce(Value.join, operands, EMPTY_LIST)
             case ex.ListLiteral(elements):
                 return reduce(Value.join, map(singleton, elements, operands), EMPTY_LIST)
@@ -263,7 +280,7 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
             case ex.Call(callee):
                 return self._call(callee, operands)
             case _:  # Nothing is known of its items, which is always safe.
-                return Value(copies_in(node, operands))
+                return Value(copies=copies_in(node, operands))
 
     def _call(self, callee: st.Function, arguments: list[Value]) -> Value:
         analysis = _SwapAnalysis(self.facts, self.loops)
@@ -278,17 +295,22 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
             state = self.loops[-1].bind(state)
             for condition in clause.conditions:
                 self._evaluate(condition, state)
-                match condition:
-                    case ex.Compare(ex.Relation.EQ, key, ex.Local(k)) if (
-                        # `next` skips the elements after the match, and so their errors.
-                        k not in clause.targets and not node.first_only
-                    ):
-                        # This clause does not bind `k`, so it is the same in all its iterations.
-                        copies = self._evaluate(key, state).copies
-                        self.loops[-1] = self.loops[-1].filtered_by(copies)
-                    case _:
-                        pass
+                # `next` skips the elements after the match, and so their errors.
+                if not node.first_only:
+                    self._filter_innermost_loop(condition, state)
         result = singleton(node.element, self._evaluate(node.element, state))
-        for _ in node.generators:
+        for _ in node.generators:  # Pop the loops that were pushed above, innermost first.
             result = self.loops.pop().concatenate(result)
         return result
+
+    def _filter_innermost_loop(self, condition: Expr, state: Locals) -> None:
+        """After `if key == wanted`, drop the swaps of elements that cannot both pass."""
+        loop = self.loops[-1]
+        match condition:
+            # The loop does not bind `wanted`, so it is the same in all iterations.
+            case ex.Compare(op=ex.Relation.EQ, left=key, right=ex.Local(wanted)) if (
+                wanted not in loop.node.targets
+            ):
+                self.loops[-1] = loop.filtered_by(self._evaluate(key, state).copies)
+            case _:
+                pass

@@ -14,7 +14,7 @@ Terms:
   between any two iterations that this swap may exchange.
 
 Invariant: any two orders that a list may have are connected by exchanges that its swaps permit.  It
-is safe to add a swap or to forget a copy.  The opposite can give a false `holds`.
+is safe to add a swap or a class, or to forget a copy.  The opposite can give a false `holds`.
 
 For example, with the symmetric sort `Node`:
 
@@ -29,7 +29,9 @@ For example, with the symmetric sort `Node`:
     `target`                Copy(path=(), depth=0, source=(0,))
     `(me, target)`          Copy(path=(1,), depth=0, source=(0,)), which separates that swap
 
-Tests: `tests/differential/engines/test_generated_handlers.py`.
+Tests: in `tests/differential/engines/test_generated_handlers.py`,
+`test_a_nearly_symmetric_handler_is_not_compiled` lists near misses, to which a new rule adds one.
+`test_a_symmetric_handler_is_newly_compiled` guards the precision.
 """
 
 from __future__ import annotations
@@ -54,9 +56,13 @@ For example, `-x` has a copy of `x` at the path `(Negate,)`.
 """
 Swap: TypeAlias = frozenset[_Path]
 ItemClass: TypeAlias = str | None
-"""The name of a record class; `None` for any value."""
+"""The name of a record class, or `ANY_CLASS`."""
+ANY_CLASS: Final[ItemClass] = None
 
+_WHOLE_VALUE: Final[_Path] = ()
 _ANY_EXCHANGE: Final[Swap] = frozenset()
+_ANY_ORDER: Final[frozenset[Swap]] = frozenset({_ANY_EXCHANGE})
+_FIXED_ORDER: Final[frozenset[Swap]] = frozenset()
 _MAX_PATH_LENGTH: Final = 6
 """Deeper copies are forgotten, so that every fixpoint is reached."""
 
@@ -70,6 +76,9 @@ class Copy(NamedTuple):
 
 
 _Copies: TypeAlias = frozenset[Copy]
+_NO_COPIES: Final[_Copies] = frozenset()
+_UNKNOWN_ITEMS: Final[frozenset[_Copies]] = frozenset({_NO_COPIES})
+_NO_ITEMS: Final[frozenset[_Copies]] = frozenset()
 
 
 @frozen
@@ -79,29 +88,34 @@ class Value:
     The items of a tuple are those of its lists, and `None` has none.
     """
 
-    copies: _Copies = frozenset()
+    copies: _Copies = _NO_COPIES
     """The copies that the value itself certainly has."""
-    items: frozenset[_Copies] = frozenset({frozenset()})
+    items: frozenset[_Copies] = _UNKNOWN_ITEMS
     """Each item has the copies of one of these alternatives."""
-    classes: frozenset[ItemClass] = frozenset({None})
-    """The classes that an item may have."""
-    swaps: frozenset[Swap] = frozenset({_ANY_EXCHANGE})
-    swapped_classes: frozenset[ItemClass] = frozenset({None})
-    """The classes of the items that may take part in an exchange."""
+    classes: frozenset[ItemClass] = frozenset({ANY_CLASS})
+    """The classes that an item may have.  `Loop.concatenate` makes them `swapped_classes`."""
+    swaps: frozenset[Swap] = _ANY_ORDER
+    swapped_classes: frozenset[ItemClass] = frozenset({ANY_CLASS})
+    """The classes of the items that may take part in an exchange: see `Loop.may_be_reordered`."""
 
     def join(self, other: Value) -> Value:
         """Return what is known of a value that is either of the two."""
         return Value(
-            self.copies & other.copies,
-            self.items | other.items,
-            self.classes | other.classes,
-            self.swaps | other.swaps,
-            self.swapped_classes | other.swapped_classes,
+            copies=self.copies & other.copies,
+            items=self.items | other.items,
+            classes=self.classes | other.classes,
+            swaps=self.swaps | other.swaps,
+            swapped_classes=self.swapped_classes | other.swapped_classes,
         )
 
+    def in_fixed_order(self) -> Value:
+        """Return these facts for a list in which no items change places."""
+        return replace(self, swaps=_FIXED_ORDER, swapped_classes=frozenset())
+
     def common_copies(self) -> _Copies:
-        """Return the copies that every item has."""
-        return frozenset[Copy]().union(*self.items).intersection(*self.items)
+        """Return the copies that every item has; none if there are no items."""
+        in_some_item = _NO_COPIES.union(*self.items)
+        return in_some_item.intersection(*self.items)
 
     def outside(self, depth: int) -> Value:
         """Forget the copies from the loops at `depth` and deeper."""
@@ -113,7 +127,7 @@ class Value:
 
 
 UNKNOWN: Final = Value()
-EMPTY_LIST: Final = Value(frozenset(), frozenset(), frozenset(), frozenset(), frozenset())
+EMPTY_LIST: Final = Value(items=_NO_ITEMS, classes=frozenset()).in_fixed_order()
 """A value without items.  A join with it keeps the other's items, and drops its own `copies`."""
 Locals: TypeAlias = Mapping[str, Value]
 """A missing local is unknown."""
@@ -139,6 +153,18 @@ class Loop:
             swaps = frozenset(swaps_of_unequal(element_type(node.iterable.type)))
         return cls(node, depth, iterable.outside(depth), swaps, iterable.swapped_classes)
 
+    @property
+    def may_be_reordered(self) -> bool:
+        """Whether an iteration that gets here may take part in an exchange.
+
+        If only `Send` items are exchanged, that is false under `if isinstance(element, Timer)`.
+        """
+        return bool(self.swapped_classes)
+
+    def is_element(self, value: Value) -> bool:
+        """Return whether `value` is certainly the current element of this loop."""
+        return Copy(path=_WHOLE_VALUE, depth=self.depth, source=_WHOLE_VALUE) in value.copies
+
     def filtered_by(self, key: _Copies) -> Loop:
         """Return the loop after a filter `key == k`, where `k` is the same in all iterations.
 
@@ -151,7 +177,7 @@ class Loop:
     def bind(self, state: Locals) -> Locals:
         """Return the locals at the start of an iteration."""
         # The element is a copy of itself, as a whole and at each path that a swap names.
-        paths = {()}.union(*self.swaps)
+        paths = {_WHOLE_VALUE}.union(*self.swaps)
         copies = self.iterable.common_copies() | {Copy(path, self.depth, path) for path in paths}
         # A copy that a local got in an earlier iteration is not one of the current element.
         bound = {name: value.outside(self.depth) for name, value in state.items()}
@@ -168,17 +194,28 @@ class Loop:
     def key_position(self, key: _Copies) -> Hashable:
         """Return where a key has its separating copies, or `None` unless it separates all swaps.
 
-        The result is only compared.  The keys `(me, target)` and `(target, me)` have different
-        positions: each differs from itself in another iteration, but it may equal the other.
+        The result is only compared.  Two keys with one position hold the same parts of the element
+        at the same paths.  Exchanged elements differ in one of those parts, so the keys differ too.
+
+        `(me, target)` and `(target, me)` have different positions: each differs from itself in
+        another iteration, but it may equal the other.
         """
-        parts = [self.separating(key, swap).items() for swap in self.swaps]
-        return frozenset[Hashable]().union(*parts) if all(parts) else None
+        position: set[tuple[_Path, _Path]] = set()
+        for swap in self.swaps:
+            sources_by_path = self.separating(key, swap)
+            if not sources_by_path:
+                return None
+            position.update(sources_by_path.items())
+        return frozenset(position)
 
     def concatenate(self, block: Value) -> Value:
         """Return the list to which each iteration adds a `block`.
 
         To exchange two elements is to exchange each item of one block with each of the other.
         Those differ wherever all items hold a copy of a part in which the elements differ.
+
+        With the block `[(p, 1), (p, 2)]`, four exchanges lead from `a1 a2 b1 b2` to `b1 b2 a1 a2`.
+        Each is of an `a` and a `b`, so the swap {(0,)} permits them, and `a1` stays before `a2`.
         """
         # The blocks of a loop without swaps keep their places, so only their own swaps remain.
         if not self.swaps:
@@ -196,17 +233,17 @@ def copies_in(node: Node, operands: list[Value]) -> _Copies:
     """
     match node:
         case ex.MakeRecord() | ex.MakeTuple():
-            return frozenset[Copy]().union(*map(_nested, range(len(operands)), operands))
-        case ex.Attribute(record, name):
+            return _NO_COPIES.union(*map(_nested, range(len(operands)), operands))
+        case ex.Attribute(operand=record, name=name):
             # The members of a union may have the field at different indexes.
             indexes = {_field_index(member, name) for member in union_members(record.type)}
-            return _field(operands[0].copies, indexes.pop()) if len(indexes) == 1 else frozenset()
+            return _field(operands[0].copies, indexes.pop()) if len(indexes) == 1 else _NO_COPIES
         case ex.Negate() | ex.Not():
             return _nested(type(node), operands[0])
         case ex.Lookup(ex.Literal(MapValue() as table)) if _is_injective(table):
             return _nested(table, operands[1])  # such as the values of an enum
         case _:
-            return frozenset()
+            return _NO_COPIES
 
 
 def _is_injective(table: MapValue) -> bool:
@@ -239,10 +276,12 @@ def singleton(item: Expr, value: Value) -> Value:
 
 def classes_of(types: Iterable[ty.Type]) -> frozenset[ItemClass]:
     """Return the classes that a value of one of these types may have."""
-    return frozenset(type_.name if isinstance(type_, ty.RecordType) else None for type_ in types)
+    return frozenset(
+        type_.name if isinstance(type_, ty.RecordType) else ANY_CLASS for type_ in types
+    )
 
 
-def swaps_of_unequal(type_: ty.Type, path: _Path = ()) -> Iterator[Swap]:
+def swaps_of_unequal(type_: ty.Type, path: _Path = _WHOLE_VALUE) -> Iterator[Swap]:
     """Yield a swap for each part in which two values of a type, at `path`, may differ."""
     if isinstance(type_, ty.RecordType):
         for index, (_, field_type) in enumerate(type_.fields):

@@ -317,6 +317,14 @@ class Inference:
             types += facts.types.values()
         return bool(self.growing_fields) or any(ty.TEXT in nested_types(type_) for type_ in types)
 
+    def enable_all_fallbacks(self) -> None:
+        """Give every construct its second lowering from now on; the inferred types stay."""
+        self.requested = max(Fallback)
+
+    def renew_round_budget(self) -> None:
+        """Allow `max_rounds` more rounds; the inferred types stay."""
+        self.rounds = 0
+
     def with_presumed_strings(self) -> Inference:
         """Return the start of an attempt with `Fallback.STRINGS`, which takes over these facts.
 
@@ -345,6 +353,14 @@ class Inference:
         is_independent = isinstance(diagnostic, NotCompilable) and self.taint.is_in_clean_part
         if is_independent or not self.may_see_more:
             self.certain.setdefault((diagnostic.code, diagnostic.span), True)
+
+    def is_certain(self, diagnostic: Diagnostic) -> bool:
+        """Return whether some attempt has found the diagnostic without the help of a new form."""
+        return self.certain.get((diagnostic.code, diagnostic.span), False)
+
+    def remember_severity(self, diagnostic: Diagnostic) -> None:
+        """If a certain diagnostic is only a note, keep later attempts from making it an error."""
+        self.certain[diagnostic.code, diagnostic.span] = diagnostic.rejects
 
     def note_newly_compiled(self) -> None:
         """Record a form that an earlier release leaves to the Python tier."""

@@ -9,7 +9,7 @@ only a note.  Anywhere else it is still an error.
 Suppose that the class of the field `node` is a new form.  Its analysis runs `within(cls)` and calls
 `mark`.  The field's declaration calls `depend_on(cls)`, and a statement that reads `self.node`
 calls `depend_on("node")`, so both are tainted too.  When that statement reports a mistake,
-`Inference.observe_diagnostic` finds `is_in_clean_part` false, and `attempts._with_doubt` makes it a
+`Inference.observe_diagnostic` finds `is_in_clean_part` false, and `attempts.py` makes it a
 note.  A mistake in a claim that reads only other fields rejects the spec.
 
 Invariant: code that takes a type from another part calls `depend_on`.  Too little taint rejects a
