@@ -136,6 +136,12 @@ def reaches_node(kind: type | tuple[type, ...], *roots: Node) -> bool:
     return any(isinstance(node, kind) for node in walk_with_callees(*roots))
 
 
+def return_in_loop(body: tuple[Stmt, ...]) -> Return | None:
+    """Return the first `return` statement that is inside a loop, if there is one."""
+    loops = find_nodes(For, *body)
+    return next(find_nodes(Return, *loops), None)
+
+
 def return_values(function: Function) -> Iterator[Expr]:
     """Yield the value of each `return` statement that has one."""
     for statement in walk_statements(function.body):

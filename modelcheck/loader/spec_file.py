@@ -169,6 +169,11 @@ class LoadedFile:
     """
 
     @property
+    def allows_presumptions(self) -> bool:
+        """Whether the compiler may make guesses that the compiled code tests at run time."""
+        return bool(self.presumed_integers)
+
+    @property
     def has_bundled_source(self) -> bool:
         """Whether `hash` covers bundled components, and so may differ between releases."""
         return any(map(is_component_module, self.imported))

@@ -56,11 +56,12 @@ from modelcheck.compiler.lowering.core.access_paths import (
     steps,
     writes,
 )
-from modelcheck.compiler.lowering.core.effects import is_identity_test, return_in_loop
+from modelcheck.compiler.lowering.core.effects import is_identity_test
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
+from modelcheck.ir.traversal import return_in_loop
 from modelcheck.ir.types import BagType
 from modelcheck.loader.errors import checks
 from modelcheck.loader.errors.expressions import IdentityTest

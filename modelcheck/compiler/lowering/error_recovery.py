@@ -52,29 +52,32 @@ _CONSTRUCT_LIMITS: Final = (
 
 
 class _SkippedCall(NamedTuple):
-    """A call in a failed statement, with a helper that it may reach and the caller's scope.
-
-    The fields are the arguments of `check_body`, in order.
-    """
+    """A call in a failed statement, with a helper that it may reach and the caller's scope."""
 
     helper: Helper
     call: ast.Call
     scope: Scope
+    """Lowering has moved on in it, so it gives only a guess at the types of the arguments."""
 
 
 class ErrorRecovery:
     """The visitors for one round of lowering.
 
     Lowering repeats in *rounds* until the inferred types are stable, and each round gets a new
-    instance.  `lower_expression` replaces the usual visitor of expressions, and `lower_block` calls
-    `visit_failed` after it has reported a statement.  `find_limits` is called once, after the last
-    round.  The caller suppresses every `Exception`, so a bug here shows only as missing notes.
+    instance.  `pipeline._hidden_limits` installs the first two methods, and calls the third:
+
+        lower_expression    for every expression, instead of the usual visitor
+        visit_failed        for each statement that has failed, after it has been reported
+        find_limits         once, after the last round
+
+    A `LoweringError` here only means that one more piece of code cannot be examined, so it is
+    suppressed.  To debug a missing note, remove the `suppress(Exception)` in `_hidden_limits`.
     """
 
     def __init__(self) -> None:
         self._doubtful_lines: set[tuple[str, int]] = set()
         """The path and number of each line that uses a value of unknown type."""
-        self._callees: dict[object, _SkippedCall] = {}
+        self._skipped_calls: dict[object, _SkippedCall] = {}
         """The worklist of `find_limits`: one call for each Python function."""
 
     def lower_expression(self, node: ast.expr, scope: Scope, expected: Type | None) -> Expr:
@@ -92,31 +95,38 @@ class ErrorRecovery:
         """Lower the blocks of a failed statement, and collect its callees."""
         operands = (child for child in child_nodes(node) if isinstance(child, ast.expr))
         for part in walk(*operands):
-            if isinstance(part, ast.Name) and part.id in scope.poisoned:
-                self._doubtful_lines.add((scope.span(part).path, scope.span(part).line))
-            elif isinstance(part, ast.Name):
-                _report_sentinel(part, scope)
-            for call in _direct_calls(part, scope):
-                with suppress(LoweringError):
-                    self._callees |= {
-                        helper.function: _SkippedCall(helper, call, scope)
-                        for helper in _callees(call, scope)
-                    }
+            if isinstance(part, ast.Name):
+                self._visit_name(part, scope)
+            self._queue_callees(part, scope)
         for block in _blocks(node):
-            with scope.nested_bindings({}):
-                scope.poisoned |= {*assigned_names(node)} - scope.assigned
+            # The statement has given no type to the locals that it binds, such as a loop variable.
+            with scope.temporarily_poisoned(assigned_names(node)):
                 dispatch.lower_block(block, scope)
+
+    def _visit_name(self, name: ast.Name, scope: Scope) -> None:
+        if name.id in scope.poisoned:
+            span = scope.span(name)
+            self._doubtful_lines.add((span.path, span.line))
+        else:
+            _report_sentinel(name, scope)
+
+    def _queue_callees(self, node: ast.AST, scope: Scope) -> None:
+        for call in _possible_calls(node, scope):
+            with suppress(LoweringError):
+                self._skipped_calls |= {
+                    helper.function: _SkippedCall(helper, call, scope)
+                    for helper in _possible_callees(call, scope)
+                }
 
     def find_limits(self, context: LoweringContext) -> list[Diagnostic]:
         """Lower the callees that the round has not reached, and return the reliable limits."""
-        # A helper that takes functions is lowered only as copies, so `functions` lacks it.
-        seen = {key.function for key in context.functions} | context.higher_order_helpers
-        while self._callees:  # A failed statement in a callee adds more.
-            function, call = self._callees.popitem()
+        seen = context.lowered_helpers()
+        while self._skipped_calls:  # A failed statement in a callee adds more.
+            function, skipped = self._skipped_calls.popitem()
             if function not in seen and not isgeneratorfunction(function):
                 seen.add(function)
-                with suppress(LoweringError):
-                    check_body(*call)
+                with suppress(LoweringError):  # It reports to `context.diagnostics`.
+                    check_body(skipped.helper, skipped.call, skipped.scope)
         return [
             limit
             for limit in context.diagnostics
@@ -149,20 +159,27 @@ def _report_sentinel(name: ast.Name, scope: Scope) -> None:
             scope.context.report(limit)
 
 
-def _direct_calls(node: ast.AST, scope: Scope) -> list[ast.Call]:
-    """Return `node` if it is a call, or a call of each match of `getattr(x, "on_" + kind)`."""
+def _possible_calls(node: ast.AST, scope: Scope) -> list[ast.Call]:
+    """Return `node` if it is a call, or a call of each match of `getattr(x, "on_" + kind)`.
+
+    Such a call, like `x.on_ack()`, only names a helper.  It needs no arguments, since `check_body`
+    poisons each parameter whose type it cannot find.
+    """
     match node:
         case ast.Call(ast.Name("getattr"), [owner, key, *_]):
             prefix = next((str(part.value) for part in of_type(walk(key), ast.Constant)), None)
             # The receiver may have no type, so try the members of every known class.
             members = sorted({*chain(dir(scope.owner), *map(dir, scope.context.classes.values()))})
             names = (name for name in members if prefix and name.startswith(prefix))
-            return [located(ast.Call(ast.Attribute(owner, name), [], []), node) for name in names]
+            return [
+                located(ast.Call(ast.Attribute(owner, name), args=[], keywords=[]), node)
+                for name in names
+            ]
         case _:
             return [node] if isinstance(node, ast.Call) else []
 
 
-def _callees(call: ast.Call, scope: Scope) -> Iterator[Helper]:
+def _possible_callees(call: ast.Call, scope: Scope) -> Iterator[Helper]:
     """Yield the possible callees.  A receiver may have no type, so methods are found by name."""
     if helper := resolve_helper(call, scope):
         yield helper

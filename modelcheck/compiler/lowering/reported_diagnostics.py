@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import filterfalse
 
 from modelcheck.compiler.lowering.core.context import (
     Instance,
@@ -35,17 +36,31 @@ from modelcheck.source.span import Span
 
 
 def root_causes(context: LoweringContext) -> list[Diagnostic]:
-    """Return the diagnostics of a failed round, without those that only follow from others."""
-    causes = [cause for cause in without_inferred_mistakes(context) if not _names_frame(cause)]
-    # A *frame* is the record of a suspended process's locals.  It has no type if an `except` clause
-    # that lowering has omitted saves its exception there.
-    handlers = dict.fromkeys(context.omitted_handlers.values())
-    omitted = [caught_in_process(handler) for handler in handlers]
-    return [*(causes or omitted or context.diagnostics), *context.untyped_results]
+    """Return the diagnostics of a failed lowering, without those that only follow from others."""
+    # This drops nothing.  It turns an error into a note if its inferred type may be incomplete.
+    diagnostics = without_inferred_mistakes(context)
+    causes = [*filterfalse(_is_about_frame, diagnostics)]
+    if not causes:
+        # Only frames have failed.  Name the likely reason or, for lack of one, show the failures.
+        causes = _omitted_handler_diagnostics(context) or context.diagnostics
+    # `untyped_results` reports calls that only return `[]`, which matter only after a failure.
+    return [*causes, *context.untyped_results]
 
 
-def _names_frame(diagnostic: Diagnostic) -> bool:
-    """Return whether it is about a frame, whose type stays open if a local cannot be compiled."""
+def _omitted_handler_diagnostics(context: LoweringContext) -> list[Diagnostic]:
+    """Report each `except` clause that lowering has left out, on the guess that it never runs.
+
+    If such a clause saves its exception in a frame, that frame gets no type.
+    """
+    distinct_spans = dict.fromkeys(context.omitted_handlers.values())
+    return [caught_in_process(span) for span in distinct_spans]
+
+
+def _is_about_frame(diagnostic: Diagnostic) -> bool:
+    """Return whether it is about a *frame*: the generated record of a suspended process's locals.
+
+    A frame has no type if one of the locals fails to compile, so this is only a consequence.
+    """
     is_about_type = isinstance(diagnostic, UnsupportedType | UnknownAttribute)
     return is_about_type and frame_label(diagnostic.type) is not None
 
@@ -53,23 +68,33 @@ def _names_frame(diagnostic: Diagnostic) -> bool:
 def at_users_lines(diagnostics: Sequence[Diagnostic], context: LoweringContext) -> list[Diagnostic]:
     """Return the diagnostics with none in the package, which only its arguments can make wrong.
 
-    A limit of the compiler there is dropped if one of the user's lines may explain it.
+    The user's own come first.  Of those that move, one is kept for each code and constructor call.
+    """
+    sites = _sites_by_package_file(context)
+    own = [diagnostic for diagnostic in diagnostics if diagnostic.span.path not in sites]
+    moved: dict[tuple[str, Span], Diagnostic] = {}
+    for diagnostic in reversed(diagnostics):  # so that the first overwrites its duplicates
+        site = sites.get(diagnostic.span.path)
+        # The package's code may fail to compile only because the user's code does.
+        may_follow_from_own = bool(own) and isinstance(diagnostic, NotCompilable)
+        if site is not None and not may_follow_from_own:
+            moved[diagnostic.code, site] = replace(diagnostic, span=site)
+    return [*own, *reversed(moved.values())]
+
+
+def _sites_by_package_file(context: LoweringContext) -> dict[str, Span]:
+    """Map the path of each component's file to the user's first constructor call that uses it.
+
+    A diagnostic does not record its instance, so of two networks, the first is always blamed.
     """
     modules = context.loaded.local_modules()
     paths = {
         module.name: module.source.path for module in modules if is_component_module(module.name)
     }
-    # Both dicts are built in reverse, so that the first entry for a key wins.
-    sites = dict(reversed([*_construction_sites(context.root, paths, None)]))
-    own = [diagnostic for diagnostic in diagnostics if diagnostic.span.path not in sites]
-    moved = {
-        (diagnostic.code, sites[diagnostic.span.path]): replace(
-            diagnostic, span=sites[diagnostic.span.path]
-        )
-        for diagnostic in reversed(diagnostics)
-        if diagnostic.span.path in sites and not (own and isinstance(diagnostic, NotCompilable))
-    }
-    return [*own, *reversed(moved.values())]
+    sites: dict[str, Span] = {}
+    for path, site in _construction_sites(context.root, paths, outer=None):
+        sites.setdefault(path, site)
+    return sites
 
 
 def _construction_sites(

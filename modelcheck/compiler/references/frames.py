@@ -16,12 +16,6 @@ found by iterating to a fixpoint.  In the first round, copy propagation shows th
 stored from `carts[_]`.  The second round loads the slot from there, which shows what the step after
 `pay` stores, and so on until nothing changes.
 
-In a round, `frame_slots.py` rewrites the loads.  Then each store of an optional `cart` becomes:
-
-    `_prepare_store`          at_pay(None if cart is None else cart)
-    `resolve_references`      at_pay(None if False else self.carts[name])
-    `_store`                  at_pay(ref__carts(name))
-
 A *local* path names an earlier slot of the same frame, and has no keys.  It arises if two locals
 share an object that is in no field: the first slot keeps the object, and the second refers to it.
 
@@ -67,7 +61,7 @@ _MAX_ROUNDS: Final = 40
 _DUMMY_MUTATION: Final = st.Assign(st.LocalPlace("<saving>", ty.BOOL), TRUE, in_place=True)
 """Propagation follows an object only where a mutation (an `in_place` assignment) comes later.
 
-`_prepare_store` puts this before each store of a frame, and `_store` removes it in the same round.
+`_prepare_store` puts this before each store of a frame, and `_finish_store` removes it again.
 """
 
 
@@ -83,6 +77,21 @@ class _Stores(NamedTuple):
     paths: dict[Slot, set[AccessPath]]
     owners: set[Slot]
     """The slots that get an object without a path."""
+
+    def record(
+        self, slot: Slot, place: st.Place | None, owned: dict[str, st.Place]
+    ) -> AccessPath | None:
+        """Record that `slot` gets the object at `place`, and return its path if it has one.
+
+        A place without a path is added to `owned`, so that later slots can refer to this one.
+        """
+        if place is not None:
+            if (path := _path_of(place, owned)) is not None:
+                self.paths.setdefault(slot, set()).add(path)
+                return path
+            owned[slot.name] = place
+        self.owners.add(slot)
+        return None
 
 
 def with_references(module: Typed) -> tuple[Typed, KeyedFrames] | None:
@@ -108,15 +117,19 @@ class _Rewriter:
         }
         """The original type of each slot that may get references."""
         self._keyed = KeyedFrames(paths={}, places={}, records={})
-        """Its `paths` are what this round's loads assume.  `_reference` adds to the other two."""
+        """Its `paths` are what this round's loads assume, and are replaced between rounds.
+
+        The rest only grows, in `_declare_path`, so a path has the same type in every round.
+        """
 
     def run(self) -> tuple[Typed, KeyedFrames] | None:
+        """Iterate until the stores produce the paths that the loads have assumed.
+
+        Nothing relies on convergence: without a fixpoint, the result is `None`.
+        """
         for _ in range(_MAX_ROUNDS if self._candidates else 0):
             keyed, stores = self._keyed, _Stores(paths={}, owners=set())
-            loading = SlotLoader(keyed, self._candidates).rewrite(self._original)
-            prepared = _expand_module(loading, self._prepare_store)
-            resolved = resolve_references(prepared, by_keys=True)
-            module = _expand_module(resolved, partial(self._store, stores))
+            module = self._rewrite_once(stores)
             if stores.paths != keyed.paths:
                 self._keyed = keyed._replace(paths=stores.paths)
             elif mixed := stores.owners.intersection(stores.paths):
@@ -130,7 +143,18 @@ class _Rewriter:
                 return (module, keyed) if keyed.paths else None
         return None
 
-    def _stored(self, statement: st.Stmt) -> dict[Slot, ex.Expr]:
+    def _rewrite_once(self, stores: _Stores) -> Typed:
+        """Run one round, and fill `stores`.  The comments follow an optional `cart`."""
+        # cart = self.carts[frame.cart.key]
+        loading = SlotLoader(self._keyed, self._candidates).rewrite(self._original)
+        # at_pay(None if cart is None else cart)
+        prepared = _expand_module(loading, self._prepare_store)
+        # at_pay(None if False else self.carts[name])
+        resolved = resolve_references(prepared, by_keys=True)
+        # at_pay(ref__carts(name))
+        return _expand_module(resolved, partial(self._finish_store, stores))
+
+    def _slot_values(self, statement: st.Stmt) -> dict[Slot, ex.Expr]:
         """Return the value of each slot, if `statement` stores a frame that may get references."""
         match statement:
             case st.Assign(_, ex.MakeRecord(values, frame)):
@@ -142,8 +166,12 @@ class _Rewriter:
                 return {}
 
     def _prepare_store(self, statement: st.Stmt) -> list[st.Stmt]:
-        """Write each object as `None if x is None else x`, whose test propagation may decide."""
-        values = self._stored(statement)
+        """Write each object as `None if x is None else x`, whose test propagation may decide.
+
+        This means the same as `x`.  It lets `_finish_store` replace the object by a reference,
+        while `None` stays `None`.
+        """
+        values = self._slot_values(statement)
         for slot in values.keys() & self._candidates:
             value, none = values[slot], builders.none(statement.span)
             is_optional = ty.NONE in union_members(value.type)
@@ -153,14 +181,16 @@ class _Rewriter:
             values[slot] = ex.Conditional(test, none, value, value.type, span=value.span)
         return [_DUMMY_MUTATION, _with_values(statement, values)] if values else [statement]
 
-    def _store(self, stores: _Stores, statement: st.Stmt) -> list[st.Stmt]:
+    def _finish_store(self, stores: _Stores, statement: st.Stmt) -> list[st.Stmt]:
         """Return `statement` with references for the objects that it stores, and add to `stores`.
 
         Each candidate slot has the conditional of `_prepare_store` as its value.  Propagation has
         replaced the object in it by its place, if that is known.
         """
-        values = self._stored(statement)
-        result: list[st.Stmt] = []
+        if statement == _DUMMY_MUTATION:
+            return []
+        values = self._slot_values(statement)
+        marks: list[st.Stmt] = []
         owned: dict[str, st.Place] = {}  # the objects that earlier slots of this frame keep
         for slot in filter(self._candidates.__contains__, values):
             choice = values[slot]
@@ -171,22 +201,14 @@ class _Rewriter:
                 values[slot] = choice.then
                 continue
             place = access_paths.as_place(choice.otherwise)
-            if place is None or (path := _path_of(place, owned)) is None:
+            path = stores.record(slot, place, owned)
+            if place is None or path is None:  # The slot keeps the object itself.
                 values[slot] = choice.otherwise
-                stores.owners.add(slot)
-                if place is not None:
-                    owned[slot.name] = place
                 continue
-            stores.paths.setdefault(slot, set()).add(path)
-            values[slot] = reference = self._reference(path, place)
-            if choice.test != FALSE:
-                optional = make_union([reference.type, ty.NONE])
-                values[slot] = replace(choice, otherwise=reference, type=optional)
+            values[slot] = _with_reference(choice, self._reference(path, place))
             if not path.is_local:
-                result.append(_sharing_mark(place, statement.span))
-        if statement != _DUMMY_MUTATION:
-            result.append(_with_values(statement, values) if values else statement)
-        return result
+                marks.append(_sharing_mark(place, statement.span))
+        return [*marks, _with_values(statement, values)] if values else [statement]
 
     def _reference(self, path: AccessPath, place: st.Place) -> ex.Expr:
         """Build the reference to `place`, and declare its type if it is the first on `path`."""
@@ -205,15 +227,25 @@ class _Rewriter:
             keys.append(key)
             fields.append((f"key{number}" if number > 1 else "key", type_))
         if path not in self._keyed.records:
-            root = written_name(path.root) if path.is_local else path.root
-            taken = {record.name for record in self._keyed.records.values()}
-            name = reference_name((*root.split("."), *path.steps), taken)
-            # With `by_class`, references on two paths differ even if their keys are equal.
-            self._keyed.records[path] = ty.RecordType(
-                name, (*fields,), by_class=True, ordered=False
-            )
-            self._keyed.places[path] = place
+            self._declare_path(path, place, fields)
         return ex.MakeRecord((*keys,), self._keyed.records[path], span=place.span)
+
+    def _declare_path(
+        self, path: AccessPath, example: st.Place, fields: list[tuple[str, ty.Type]]
+    ) -> None:
+        root = written_name(path.root) if path.is_local else path.root
+        taken = {record.name for record in self._keyed.records.values()}
+        name = reference_name((*root.split("."), *path.steps), taken)
+        # With `by_class`, references on two paths differ even if their keys are equal.
+        self._keyed.records[path] = ty.RecordType(name, (*fields,), by_class=True, ordered=False)
+        self._keyed.places[path] = example
+
+
+def _with_reference(choice: ex.Conditional, reference: ex.Expr) -> ex.Expr:
+    """Turn `None if test else object` into `None if test else reference`."""
+    if choice.test == FALSE:
+        return reference
+    return replace(choice, otherwise=reference, type=make_union([reference.type, ty.NONE]))
 
 
 def _sharing_mark(place: st.Place, span: Span) -> st.Assign:

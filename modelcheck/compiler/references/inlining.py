@@ -17,14 +17,13 @@ from modelcheck.compiler.lowering.core.effects import (
     is_mutable_inside,
     may_mutate,
     may_return_alias,
-    return_in_loop,
 )
 from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import expand_statements, has_node, rename
+from modelcheck.ir.traversal import expand_statements, has_node, rename, return_in_loop
 
 Body = tuple[Stmt, ...]
 

@@ -15,7 +15,11 @@ if the original does.  The element is evaluated again at each use, so it must be
 depend only on locals, never on the state.  It is always safe to return `None` for a list: it then
 stays as it is, and the alias analysis rejects a write through it.
 
-Tests: `tests/differential/constructs/test_references.py`.
+The recursion follows the nesting of the expression: a comprehension needs the keys of each clause
+(`iterate_over_keys`), and a clause those of its iterable (`as_key_list` again).
+
+Tests: `tests/differential/constructs/test_references.py`.  Its
+`test_generated_actions_follow_cpython_or_are_not_compiled` compares the results with CPython's.
 """
 
 from __future__ import annotations
@@ -43,11 +47,12 @@ from modelcheck.ir.types import INT, ListType, MapType
 from modelcheck.passes.expr_properties import may_choose, strip_narrowing
 from modelcheck.source.frozen import frozen
 
-_KEY: Final = "the listed key"
+_REPEATABLE_KEY: Final = "the listed key"
 """The variable of a view that may list an object twice.
 
-A view that cannot has `DISTINCT_KEY`, on which the alias analysis relies.  Both names have spaces,
-so neither is a user's variable.
+A view that cannot has `DISTINCT_KEY`.  A view is an ordinary comprehension, so only this name tells
+`has_distinct_objects` that its items are not aliases.  If in doubt, use `_REPEATABLE_KEY`.  Both
+names have spaces, so neither is a user's variable.
 """
 
 
@@ -60,9 +65,14 @@ class KeyList:
     variable: str
     keys: Expr
 
+    @property
+    def is_distinct(self) -> bool:
+        """Whether it is known to list no object twice."""
+        return self.variable == DISTINCT_KEY
+
     def at(self, key: Expr) -> Expr:
         """Return the object for a key."""
-        return rename(self.element, {}, {self.variable: key})
+        return rename(self.element, names={}, values={self.variable: key})
 
     def view(self) -> Expr:
         """Return the list of the objects."""
@@ -95,9 +105,9 @@ def as_key_list(items: Expr, names: NameSupply) -> KeyList | None:
         return None
     match items:
         # It is already a view.
-        case ex.ListComprehension(element, (ex.Generator((name,), _, keys),)) if _is_view_variable(
-            name
-        ) and _is_stable(element):
+        case ex.ListComprehension(element, [ex.Generator(targets=[name], iterable=keys)]) if (
+            _is_view_variable(name) and _is_stable(element)
+        ):
             return KeyList(element, name, keys)
         case ex.ListComprehension():
             return _comprehension_keys(items, names)
@@ -114,9 +124,9 @@ def as_key_list(items: Expr, names: NameSupply) -> KeyList | None:
         # `[a, b]` has the keys 0 and 1, and the element `a if key == 0 else b`.
         case ex.ListLiteral((*others, element)) if others and all(map(_is_stable, items.elements)):
             for index, other in enumerate(others):
-                test = builders.compare(ex.Local(_KEY, INT), "==", index)
+                test = builders.compare(ex.Local(_REPEATABLE_KEY, INT), "==", index)
                 element = ex.Conditional(test, other, element, items.type.element, span=items.span)
-            return KeyList(element, _KEY, builders.indexes(builders.size(items)))
+            return KeyList(element, _REPEATABLE_KEY, builders.indexes(builders.size(items)))
         # It is a whole list, or the values of a dict.
         case _ if entries := _entries(items, DISTINCT_KEY):
             if _is_stable(entries.item):
@@ -129,14 +139,15 @@ def as_key_list(items: Expr, names: NameSupply) -> KeyList | None:
 
 
 def _is_view_variable(name: str) -> bool:
-    return name in {_KEY, DISTINCT_KEY}
+    return name in {_REPEATABLE_KEY, DISTINCT_KEY}
 
 
 def _is_stable(element: Expr) -> bool:
     """Return whether `element` is a place, or a choice of places, that only locals determine."""
     if isinstance(element, ex.Conditional):
         branches = (element.then, element.otherwise)
-        is_by_key = isinstance(test := element.test, ex.Compare) and all(
+        test = element.test
+        is_by_key = isinstance(test, ex.Compare) and all(
             map(is_value_of_locals, (test.left, test.right))
         )
         return is_by_key and all(map(_is_stable, branches))
@@ -177,16 +188,26 @@ def iterate_over_keys(
     variable = first.targets[-1]  # the one that holds the object
     key = first.targets[0] if first.unpack else names.fresh("key")
     entries = _clause_entries(first, key, names)
-    # `rename` ignores scopes, so no inner clause may bind the variable or a local of its place.
-    shadowed = set[str]().union(*map(bound_names, (*first.conditions, *later, body)))
-    if entries is not None and shadowed.isdisjoint({variable, *local_names([entries.item])}):
+    uses = (*first.conditions, *later, body)
+    if entries is not None and _can_substitute(variable, entries.item, uses):
         values = {variable: entries.item}
-        tests = tuple(rename(test, {}, values) for test in first.conditions)
-        first = ex.Generator((key,), False, entries.keys, tests, span=first.span)
-        later = [rename(clause, {}, values) for clause in later]
-        body = rename(body, {}, values)
+        tests = tuple(rename(test, names={}, values=values) for test in first.conditions)
+        first = ex.Generator(
+            targets=(key,), unpack=False, iterable=entries.keys, conditions=tests, span=first.span
+        )
+        later = [rename(clause, names={}, values=values) for clause in later]
+        body = rename(body, names={}, values=values)
     rest, body = iterate_over_keys(tuple(later), body, names)
     return (first, *rest), body
+
+
+def _can_substitute(variable: str, value: Expr, uses: tuple[Node, ...]) -> bool:
+    """Return whether no scope within `uses` hides `variable`, or would capture a local of `value`.
+
+    `rename` ignores scopes, so this is its precondition.
+    """
+    bound = set[str]().union(*map(bound_names, uses))
+    return bound.isdisjoint({variable, *local_names([value])})
 
 
 def _clause_entries(clause: ex.Generator, key: str, names: NameSupply) -> _Entries | None:
@@ -213,7 +234,8 @@ def _comprehension_keys(items: ex.ListComprehension, names: NameSupply) -> KeyLi
     """
     generators, element = iterate_over_keys(items.generators, items.element, names)
     bound = generator_targets(generators)
-    if any(local_names([st.root_place(option)]) & bound for option in places_of(element)):
+    roots = map(st.root_place, places_of(element))
+    if local_names(roots) & bound:
         return None  # The object is in a loop variable, which has no place afterwards.
     varying = [*dict.fromkeys(_varying_keys(element, bound))]
     if not varying:
@@ -222,21 +244,30 @@ def _comprehension_keys(items: ex.ListComprehension, names: NameSupply) -> KeyLi
         # The element's key may be missing.  Evaluate it with the keys, to raise where CPython does.
         generators = (*generators, *builders.eager_clauses(builders.singleton(element)))
 
+    name = DISTINCT_KEY if _lists_no_object_twice(items, names) else _REPEATABLE_KEY
+    key = varying[0] if len(varying) == 1 else builders.make_tuple(varying, items.span)
+    keys_type = replace(items.type, element=key.type)
+    keys = replace(items, element=key, generators=generators, type=keys_type)
+    saved_parts = _reads_of_saved_key(ex.Local(name, key.type), key, varying)
+    return KeyList(replace_nodes(element, saved_parts), name, keys)
+
+
+def _lists_no_object_twice(items: ex.ListComprehension, names: NameSupply) -> bool:
     # Distinct positions of a temporary list may still hold the same object.
     source = items.generators[-1].iterable
-    temporary = None if _entries(source, _KEY) else as_key_list(source, names)
-    may_repeat = temporary is not None and temporary.variable != DISTINCT_KEY
-    is_distinct = has_distinct_objects(items.element, items.generators) and not may_repeat
+    has_place = _entries(source, _REPEATABLE_KEY) is not None
+    temporary = None if has_place else as_key_list(source, names)
+    may_repeat = temporary is not None and not temporary.is_distinct
+    return has_distinct_objects(items.element, items.generators) and not may_repeat
 
-    key = varying[0] if len(varying) == 1 else builders.make_tuple(varying, items.span)
-    variable = ex.Local(DISTINCT_KEY if is_distinct else _KEY, key.type)
-    replacements: dict[Expr, Expr] = {
-        part: ex.Attribute(variable, str(index), part.type) for index, part in enumerate(varying)
+
+def _reads_of_saved_key(saved: ex.Local, key: Expr, parts: list[Expr]) -> dict[Expr, Expr]:
+    """For the key `(r, c)`, map `r` to `saved[0]`, `c` to `saved[1]`, and the whole to `saved`."""
+    reads: dict[Expr, Expr] = {
+        part: ex.Attribute(saved, str(index), part.type) for index, part in enumerate(parts)
     }
-    replacements[key] = variable  # A single key is not in a tuple.
-    type_ = replace(items.type, element=key.type)
-    keys = replace(items, element=key, generators=generators, type=type_)
-    return KeyList(replace_nodes(element, replacements), variable.name, keys)
+    reads[key] = saved  # A single part is not in a tuple, and so is overwritten here.
+    return reads
 
 
 def _varying_keys(element: Expr, loop_variables: set[str]) -> list[Expr]:
@@ -257,15 +288,18 @@ def select_by_key(binding: st.Assign, names: NameSupply) -> tuple[st.Stmt, ...] 
     """
     saves: list[st.Stmt] = []
     match binding.value:
+        # `(items + [default])[0]`, as for `next` or `min` with a default.  The rewrite is right for
+        # any expression of this shape.
         case ex.Index(
-            ex.Concat(items, ex.ListLiteral((ex.Literal() as default,))), ex.Literal(0) as index
+            operand=ex.Concat(left=items, right=ex.ListLiteral([ex.Literal() as default])),
+            index=ex.Literal(0) as index,
         ) if listed := as_key_list(items, names):
-            # `next` and `min` with a default are lowered to `(items + [default])[0]`.
             keys = names.save(builders.as_list(listed.keys), "keys", saves)
             present = replace(binding, value=listed.at(builders.item_at(keys, index)))
             is_empty = builders.compare(builders.size(keys), "==", 0)
             missing = replace(binding, value=default)
-            return (*saves, st.If(is_empty, (missing,), (present,), span=binding.span))
+            choice = st.If(is_empty, then=(missing,), otherwise=(present,), span=binding.span)
+            return (*saves, choice)
         # An item of a list that has a place already has a place itself.
         case ex.Index(items, index) if not as_place(items) and (
             listed := as_key_list(items, names)

@@ -15,12 +15,9 @@ A write *invalidates* the facts whose place it may rebind.  Each such local is f
 in the third line: it is assigned the current value of its object, so that later code can read the
 local itself.  Here the object then leaves its container, so the refresh is a *move*: the local
 becomes the only owner.  The functions that take `out` append these statements to it.
-The caller must emit the write itself after them, except that `move` does so for it.
 
 A write that is `in_place`, such as `append`, mutates the object at its place.  Any other write
-*rebinds* the place to another object.  Two queries decide what a write does to a fact.
-`may_rebind` is true if the place may hold another object afterwards, and errs towards yes.
-`releases` is true if the write takes the object out of its container, and errs towards no.
+*rebinds* the place to another object.
 
 A temporary list of objects is `Listed`: its keys are saved, and its *view* rebuilds it from them.
 
@@ -29,13 +26,12 @@ A temporary list of objects is `Listed`: its keys are saved, and its *view* rebu
     other = due                         refreshes `due` from its view; the list has now *escaped*
     other.pop()                         may change the escaped list, so the fact is dropped
 
-A statement is substituted, then given to `mark_escapes`, and last to `invalidate` or `move`.
-
 Invariant: a fact is true on every path to its point, under CPython's semantics.  A wrong fact
 redirects a write to another object.  A missing fact is safe: the local stays in the code, and the
 alias analysis rejects the spec if it may read a stale copy.
 
-Tests: `tests/differential/constructs/test_references.py`.
+Tests: `tests/differential/constructs/test_references.py`, where
+`test_a_reference_follows_its_object_or_is_not_compiled` compares the results with CPython's.
 """
 
 from __future__ import annotations
@@ -112,6 +108,14 @@ class Listed:
             return False
         return self.has_escaped and is_consistent(mutated.type, self.local.type)
 
+    def may_be_displaced_by(self, write: st.Assign) -> bool:
+        """Return whether the saved keys may lead to other objects after `write`."""
+        element = self.items.element  # such as `self.jobs[k]`
+        # Assigning a local that the element uses as a key also makes it name another object.
+        locals_ = map(access_paths.as_place, find_nodes(ex.Local, element))
+        places = (*key_lists.places_of(element), *filter(None, locals_))
+        return any(access_paths.may_rebind(write, place) for place in places)
+
     def refresh(self) -> Body:
         """Return what gives the local the current values, unless that would cut off an alias."""
         binding = st.Assign(self.local, self.items.view(), span=self.local.span)
@@ -131,6 +135,16 @@ def without(env: Env, names: set[str]) -> Env:
     return {name: fact for name, fact in env.items() if name not in names}
 
 
+# --- Transfer functions, in the order in which they apply to a substituted statement:
+#
+#     mark_escapes           any statement              emits refreshes
+#     invalidate             an ordinary write          emits refreshes; the caller adds the write
+#     emit_move              a write with `is_move`     emits refreshes, and then the write
+#     redirect_references    after `place = local`      emits nothing
+#
+# A refresh reads the old place of its object, which is why it precedes the write.
+
+
 def mark_escapes(node: Node, env: Env, out: list[Stmt]) -> Env:
     """Refresh each list whose local `node` reads, and record that it may have an alias now.
 
@@ -147,13 +161,7 @@ def mark_escapes(node: Node, env: Env, out: list[Stmt]) -> Env:
 def _invalidate_lists(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     """Refresh and forget each list that `write` may change, or whose objects it may displace."""
     for fact in list_facts(env):
-        element = fact.items.element
-        # Assigning a local that the element uses as a key also makes it name another object.
-        locals_ = (access_paths.as_place(part) for part in find_nodes(ex.Local, element))
-        places = (*key_lists.places_of(element), *filter(None, locals_))
-        if fact.may_be_changed_by(write) or any(
-            access_paths.may_rebind(write, part) for part in places
-        ):
+        if fact.may_be_changed_by(write) or fact.may_be_displaced_by(write):
             out += fact.refresh()
             env = without(env, {fact.local.name})
     return env
@@ -184,18 +192,29 @@ def invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool = 
     lost: dict[str, Reference] = {}
     for name, fact in _references(kept):
         uses_rebound_local = rebound in variables.local_names([fact.place])
+        # `may_rebind` errs towards yes, which only loses a fact.
         if uses_rebound_local or access_paths.may_rebind(write, fact.place):
             lost[name] = fact
             del kept[name]
 
     # If the write takes an object out of its container, a local that names it becomes its owner.
+    # `releases` errs towards no, which only gives a copy instead of a move.
     owner = next((fact for fact in lost.values() if selection.releases(write, fact.place)), None)
     if not may_move or owner is None or owner.local.name in variables.local_names([write]):
         out += map(refresh, lost.values())
         return kept
     del lost[owner.local.name]
-    for name, fact in lost.items():
-        place = access_paths.rebase(fact.place, owner.place, owner.local)
+    return {**kept, **_transfer_ownership(owner, lost, out)}
+
+
+def _transfer_ownership(owner: Reference, others: Mapping[str, Reference], out: list[Stmt]) -> Env:
+    """Move an object into the local of `owner`; return those of `others` that can follow it.
+
+    If `job` takes over `self.jobs[k]`, a reference to `self.jobs[k].log` becomes one to `job.log`.
+    """
+    kept: dict[str, Reference] = {}
+    for name, fact in others.items():
+        place = access_paths.rebase(fact.place, old=owner.place, new=owner.local)
         if place is None:  # The owner's place is not a prefix of this one.
             out.append(refresh(fact))
         else:  # It refers to the owner's object, or to a part of that.
@@ -214,7 +233,7 @@ def _rebinding(place: st.Place) -> st.Assign:
     return st.Assign(place, TRUE)
 
 
-def move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
+def emit_move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     """Emit an assignment that moves an object, and return the facts after it.
 
     The alias analysis takes the old place as unshared now, so no reference may still lead through
@@ -226,7 +245,7 @@ def move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     after = dict(invalidate(write, env, out))
     for name, fact in _references(after):
         if source is not None and access_paths.may_rebind(_rebinding(source), fact.place):
-            place = access_paths.rebase(fact.place, source, write.place)
+            place = access_paths.rebase(fact.place, old=source, new=write.place)
             if place is None:
                 out.append(refresh(fact))
                 del after[name]
@@ -236,19 +255,21 @@ def move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     return after
 
 
-def move_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
+def redirect_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
     """Return the facts with the references into `local` now leading through `home`.
 
     Call it after emitting the store of the local's object at `home`, as in `self.jobs[k] = job`.
-    Unlike `move`, it emits nothing: a list that depends on `local` is forgotten without a refresh.
+    It emits nothing: a list that depends on `local` is forgotten without a refresh.
     That is safe like any missing fact, since the list's local still has its own assignment.
     """
-    after = dict(_invalidate_lists(_rebinding(local), env, []))
+    after = dict(_invalidate_lists(_rebinding(local), env, out=[]))
     for name, fact in _references(after):
-        after[name] = replace(
-            fact, place=access_paths.rebase(fact.place, local, home) or fact.place
-        )
+        redirected = access_paths.rebase(fact.place, old=local, new=home)
+        after[name] = replace(fact, place=redirected or fact.place)
     return after
+
+
+# --- Joins.
 
 
 def is_same_fact(left: _Known | None, right: _Known | None) -> bool:

@@ -206,7 +206,7 @@ class _Propagator:
     def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
         place, value = write.place, write.value
         if write.is_move:
-            return must_alias.move(write, env, out)
+            return must_alias.emit_move(write, env, out)
         is_object = _holds_object(value.type)
         source = access_paths.as_place(value) if is_object and not write.in_place else None
         is_alias = isinstance(place, st.LocalPlace) or _is_reference(original.value, env)
@@ -237,7 +237,7 @@ class _Propagator:
             home = st.KeyPlace(home, ex.Literal(-1, IntType(-1, -1)), stored.type, span=write.span)
         local = cast("st.LocalPlace", access_paths.as_place(stored))
         return {
-            **must_alias.move_references(local, home, after),
+            **must_alias.redirect_references(local, home, after),
             local.name: Reference(home, stored.type, local),
         }
 

@@ -12,7 +12,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from modelcheck.compiler.checks.points_to import DISTINCT_KEY
 from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
@@ -186,7 +185,7 @@ def loop_over_key_list(loop: st.For, names: NameSupply) -> KeyedLoop | None:
     target = st.LocalPlace(loop.targets[0], element_type(loop.iterable.type), span=loop.span)
     binding = st.Assign(target, listed.at(key), span=loop.span)
     keyed = st.For((key.name,), False, listed.keys, (binding, *loop.body), span=loop.span)
-    return KeyedLoop(keyed, places_of(binding.value), listed.variable == DISTINCT_KEY)
+    return KeyedLoop(keyed, places_of(binding.value), listed.is_distinct)
 
 
 def _keys_and_element(

@@ -15,7 +15,8 @@ The *view* of a `Listed` local builds a new list of the same objects, such as
 Invariant: given the facts, the result means in CPython what the code does, errors included.  It is
 always safe to leave a local as it is: the alias analysis then judges its uses.
 
-Tests: `tests/differential/constructs/test_references.py`.
+Tests: `tests/differential/constructs/test_references.py`, where
+`test_generated_actions_follow_cpython_or_are_not_compiled` compares the results with CPython's.
 """
 
 from __future__ import annotations
@@ -64,7 +65,9 @@ def substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> s
                 and isinstance(base, st.LocalPlace)
                 and isinstance(env.get(base.name), Listed)
             ):
-                item = cast("Expr", _read_lists(access_paths.read_place(place), env))
+                # The object `due[0]` is mutated.  Reading it gives `self.jobs[keys[0]]`, so that is
+                # the place to write.
+                item = cast("Expr", _with_list_views(access_paths.read_place(place), env))
                 return access_paths.as_place(item) or place
             return place
         case st.LocalPlace(name) if in_place and isinstance(fact := env.get(name), Reference):
@@ -77,60 +80,82 @@ def substitute(node: _N, env: Env) -> _N:
     """Return `node` with locals replaced by their places, and decided tests folded."""
     if not env:
         return node
-    # A fact is not applied if a comprehension anywhere in `node` binds one of its names.
-    shadowed = variables.bound_names(node)
-    lists = {
-        fact.local.name: fact
-        for fact in list_facts(env)
-        # Any constant will do as the key, since only the element's other locals matter.
-        if shadowed.isdisjoint(variables.local_names([fact.local, fact.items.at(TRUE)]))
-    }
+    return cast("_N", _Substituter(env, variables.bound_names(node)).visit(node))
 
-    def known_type(expr: Expr) -> Type:
-        is_none = isinstance(expr, ex.Local) and env.get(expr.name) is Fact.IS_NONE
-        return NONE if is_none and expr.name not in shadowed else expr.type
 
-    def visit(original: Node) -> Node:
-        result = replace_children(original, visit)
-        if lists:
-            result = _read_lists(result, lists)
-        match result:
-            case ex.Local(name) if isinstance(fact := env.get(name), Reference):
-                if shadowed & {name, *variables.local_names([fact.place])}:
-                    return result
-                return replace(read_as(fact.place, fact.type), span=result.span)
-            case ex.Local(name) if env.get(name) in {Fact.IS_TRUE, Fact.IS_FALSE}:
-                is_true = env[name] is Fact.IS_TRUE
-                return result if name in shadowed else ex.Literal(is_true, BOOL, span=result.span)
+class _Substituter:
+    """Rewrites one node, bottom-up.
+
+    `shadowed` has the names that a comprehension binds anywhere in the node.  A fact that mentions
+    one of them is not applied.
+    """
+
+    def __init__(self, env: Env, shadowed: frozenset[str]) -> None:
+        self._env = env
+        self._shadowed = shadowed
+        self._lists = {
+            fact.local.name: fact
+            for fact in list_facts(env)
+            # Any constant will do as the key, since only the element's other locals matter.
+            if shadowed.isdisjoint(variables.local_names([fact.local, fact.items.at(TRUE)]))
+        }
+
+    def visit(self, original: Node) -> Node:
+        node = replace_children(original, self.visit)
+        if self._lists:
+            node = _with_list_views(node, self._lists)
+        has_changed = node is not original  # Both steps return the same object if nothing changes.
+        match node:
+            case ex.Local():
+                return self._value_of(node)
             # The place that has replaced the operand may already have the narrow type.
-            case ex.Narrow(operand, type_) if result is not original and is_assignable(
-                operand.type, type_
-            ):
+            case ex.Narrow(operand, type_) if has_changed and is_assignable(operand.type, type_):
                 return operand
             case ex.Compare(ex.Relation.EQ | ex.Relation.NE as op, operand, ex.Literal(None)) if (
-                _tests_local(original)
+                _tests_local(original) and self._decides_none_test(operand)
             ):
-                type_ = known_type(operand)
-                is_none = type_ == NONE
-                if is_none or NONE not in union_members(type_):
-                    outcome = is_none if op is ex.Relation.EQ else not is_none
-                    return ex.Literal(outcome, BOOL, span=result.span)
-            case ex.IsInstance(operand, options) if _tests_local(original):
-                members = union_members(known_type(operand))
-                matching = [
-                    member
-                    for member in members
-                    if any(is_consistent(member, option) for option in options)
-                ]
-                if len(matching) in {0, len(members)}:
-                    return ex.Literal(bool(matching), BOOL, span=result.span)
-                return replace(result, options=tuple(matching))
+                is_none = self._known_type(operand) == NONE
+                outcome = is_none if op is ex.Relation.EQ else not is_none
+                return ex.Literal(outcome, BOOL, span=node.span)
+            case ex.IsInstance() if _tests_local(original):
+                return self._fold_isinstance(node)
+            case _ if has_changed and is_expr(node) and node.type == BOOL:
+                return simplify_root(node)  # such as `not False`
             case _:
-                pass
-        is_condition = result is not original and is_expr(result) and result.type == BOOL
-        return simplify_root(cast("Expr", result)) if is_condition else result
+                return node
 
-    return cast("_N", visit(node))
+    def _fact_about(self, local: ex.Local) -> Reference | Listed | Fact | None:
+        return None if local.name in self._shadowed else self._env.get(local.name)
+
+    def _value_of(self, local: ex.Local) -> Expr:
+        """Return the place or the Boolean constant that replaces a local, or else the local."""
+        fact = self._fact_about(local)
+        if isinstance(fact, Reference) and not self._shadowed & variables.local_names([fact.place]):
+            return replace(read_as(fact.place, fact.type), span=local.span)
+        if fact in {Fact.IS_TRUE, Fact.IS_FALSE}:
+            return ex.Literal(fact is Fact.IS_TRUE, BOOL, span=local.span)
+        return local
+
+    def _known_type(self, expr: Expr) -> Type:
+        is_none = isinstance(expr, ex.Local) and self._fact_about(expr) is Fact.IS_NONE
+        return NONE if is_none else expr.type
+
+    def _decides_none_test(self, operand: Expr) -> bool:
+        """Return whether `operand` is always `None`, or never."""
+        type_ = self._known_type(operand)
+        return type_ == NONE or NONE not in union_members(type_)
+
+    def _fold_isinstance(self, test: ex.IsInstance) -> Expr:
+        """Decide the test if none or all of the operand's types match; else keep those that do."""
+        members = union_members(self._known_type(test.operand))
+        matching = [
+            member
+            for member in members
+            if any(is_consistent(member, option) for option in test.options)
+        ]
+        if len(matching) in {0, len(members)}:
+            return ex.Literal(bool(matching), BOOL, span=test.span)
+        return replace(test, options=tuple(matching))
 
 
 def _tests_local(test: Node) -> bool:
@@ -148,18 +173,20 @@ def as_view(node: _N, env: Env) -> _N | Expr:
     return fact.items.view() if isinstance(fact, Listed) else node
 
 
-def _read_lists(node: Node, env: Env) -> Node:
+def _with_list_views(node: Node, env: Env) -> Node:
     """Return `node` with views for its `Listed` operands, if it neither keeps nor changes them."""
     match node:
         case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), Listed):
+            # `due[0]` becomes `self.jobs[keys[0]]`.  A `oneof` in the index must not be repeated.
             if access_paths.as_place(fact.items.element) and not may_choose(index):
                 return fact.items.at(builders.item_at(fact.items.keys, index))
+            return _with_viewed_operands(node, env)
         case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), Listed):
             return replace(node, operand=fact.items.keys)
-        # A callee can keep the list only by returning it or by a mutation.
-        case ex.Call(function) if not effects.is_mutable_inside(node.type):
-            if effects.may_mutate(function):
-                return node
+        case ex.Call(function):
+            # A callee can keep the list only by returning it or by a mutation.
+            may_keep_list = effects.is_mutable_inside(node.type) or effects.may_mutate(function)
+            return node if may_keep_list else _with_viewed_operands(node, env)
         # These only read the items, and their result is never the operand itself.
         case (
             ex.Generator()
@@ -170,7 +197,10 @@ def _read_lists(node: Node, env: Env) -> Node:
             | ex.Reversed()
             | ex.Compare()
         ):
-            pass
+            return _with_viewed_operands(node, env)
         case _:
             return node
+
+
+def _with_viewed_operands(node: Node, env: Env) -> Node:
     return replace_children(node, lambda operand: as_view(operand, env))

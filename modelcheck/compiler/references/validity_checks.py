@@ -25,7 +25,8 @@ reference is read and wherever the action ends.  So no stored state has a dangli
 instance too many, as after a `sort` that moves nothing, costs only speed.  An instance too few lets
 a process resume with the wrong object, which can give a false `holds`.
 
-Tests: `tests/differential/constructs/test_saved_references.py`.
+Tests: `tests/differential/constructs/test_saved_references.py`.  Its `assert_agrees` fails with
+"the IR misses a dangling reference" for an instance too few.  Add a new kind of write to `CHANGES`.
 """
 
 from __future__ import annotations
@@ -46,6 +47,7 @@ from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.type_relations import frame_types
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.simplify import disjunction
+from modelcheck.source.span import Span
 
 
 def with_presumptions(module: Typed, keyed: frame_slots.KeyedFrames) -> Typed:
@@ -100,7 +102,7 @@ class _Instrumenter:
     def run(self) -> st.Function:
         """Return the action with its tests, or as it is if it cannot invalidate a reference."""
         body, span = self.action.body, self.action.span
-        if not any(self._dangling_conditions(write) for write in access_paths.writes(body)):
+        if not any(map(self._dangling_conditions, access_paths.writes(body))):
             return self.action
         start = st.Assign(self.lost, ex.SetLiteral((), self.lost_type, span=span), span=span)
         end = [] if isinstance(body[-1], st.Return) else [self._presume_none_lost()]
@@ -109,9 +111,7 @@ class _Instrumenter:
     def _presume_none_lost(self) -> st.Stmt:
         """Build `presume(not lost)`.  The IR has no expression statement, so it is assigned."""
         is_valid = builders.compare(builders.size(st.read_variable(self.lost)), "==", 0)
-        # The test is a lookup that misses if it is false.  `is_presumed` makes that miss a request
-        # to compile again, rather than an error in the spec.
-        test = replace(builders.presumed(is_valid), is_presumed=True)
+        test = builders.true_or_recompile(is_valid)
         return st.Assign(st.LocalPlace(self.names.fresh("valid"), ty.BOOL), test, span=test.span)
 
     def _instrument_block(self, body: tuple[st.Stmt, ...]) -> tuple[st.Stmt, ...]:
@@ -138,6 +138,8 @@ class _Instrumenter:
         """Return whether `code` may take a reference from the field of the process.
 
         That can happen in the middle of an action, as in `self.p[i].throw(...)` or `.local(...)`.
+        Such code reads the field, and then copies a whole frame or reads a slot with references.
+        A needless "yes" only adds a test.
         """
         nodes = [*walk_with_callees(code)]
         if st.read_variable(self.field) not in nodes:
@@ -154,8 +156,7 @@ class _Instrumenter:
 
     def _track_writes(self, statement: st.Stmt) -> Iterator[st.Stmt]:
         """Yield a statement that has no block, with the updates of `lost` around it."""
-        span = statement.span
-        writes = [*access_paths.writes([statement])]
+        writes = [*access_paths.writes([statement])]  # its own, and its callees' writes to fields
         writes_process = any(
             access_paths.has_same_root(write.place, self.field) for write in writes
         )
@@ -173,18 +174,26 @@ class _Instrumenter:
                 yield from self._instrument_block(body)
                 return
         if conditions:  # They come first, since the write may change the value of its own keys.
-            clause = replace(self.for_each_instance, conditions=(disjunction(tuple(conditions)),))
-            holders = ex.SetComprehension(self.instance, (clause,), self.lost_type, span=span)
-            yield self._update_lost(ex.SetOp.UNION, holders)
+            yield self._add_to_lost(conditions, statement.span)
         yield statement
-        if is_direct and writes_process and frame_types(writes[0].place.type):
-            # The instance has a new frame, so the references in its old one no longer matter.
-            # Only generated code writes a frame.  Its key is a parameter, so the write has not
-            # changed the key's value.
-            place = writes[0].place
-            identifier = place.key if isinstance(place, st.KeyPlace) else self.sole_identifier
-            renewed = ex.SetLiteral((identifier,), self.lost_type, span=span)
-            yield self._update_lost(ex.SetOp.DIFFERENCE, renewed)
+        replaces_frame = is_direct and writes_process and bool(frame_types(writes[0].place.type))
+        if replaces_frame:
+            yield self._remove_from_lost(writes[0].place, statement.span)
+
+    def _add_to_lost(self, conditions: list[ex.Expr], span: Span) -> st.Stmt:
+        """Build `lost |= {i for i in self.p if any(conditions)}`."""
+        clause = replace(self.for_each_instance, conditions=(disjunction(tuple(conditions)),))
+        holders = ex.SetComprehension(self.instance, (clause,), self.lost_type, span=span)
+        return self._update_lost(ex.SetOp.UNION, holders)
+
+    def _remove_from_lost(self, frame: st.Place, span: Span) -> st.Stmt:
+        """Build `lost -= {j}` for the new frame at `self.p[j]`: the old references are gone.
+
+        Only generated code writes a frame.  Its key is a parameter, which the write cannot change.
+        """
+        identifier = frame.key if isinstance(frame, st.KeyPlace) else self.sole_identifier
+        renewed = ex.SetLiteral((identifier,), self.lost_type, span=span)
+        return self._update_lost(ex.SetOp.DIFFERENCE, renewed)
 
     def _dangling_conditions(
         self, write: st.Assign, *, compares_keys: bool = False
@@ -217,17 +226,20 @@ class _Instrumenter:
 def may_invalidate(write: st.Assign, place: st.Place) -> bool:
     """Return whether the saved `place` may hold another object, or none, after `write`.
 
-    A saved index is never negative, so it survives an `append` or `extend`.  The exception is a
-    deque with a `maxlen`, which then drops items from its front.
+    A saved index is never negative, so it survives an `append`.  `may_rebind` errs towards yes.
     """
-    match write.value:
-        case ex.Concat(items) if write.in_place and getattr(items.type, "maxlen", None) is None:
-            source = access_paths.as_place(items)
-            if source is not None and access_paths.is_same_place(source, write.place):
-                return False
-        case _:
-            pass
-    return access_paths.may_rebind(write, place)
+    return not _only_appends(write) and access_paths.may_rebind(write, place)
+
+
+def _only_appends(write: st.Assign) -> bool:
+    """Recognise `xs = xs + ys` in place, the IR of `append` and `extend`.  A miss is safe."""
+    if not (write.in_place and isinstance(write.value, ex.Concat)):
+        return False
+    items = write.value.left
+    may_drop_items = getattr(items.type, "maxlen", None) is not None  # a bounded deque
+    source = access_paths.as_place(items)
+    is_same_list = source is not None and access_paths.is_same_place(source, write.place)
+    return is_same_list and not may_drop_items
 
 
 class _WrittenKey(NamedTuple):
@@ -244,9 +256,11 @@ def _key_tests(write: st.Assign, saved_keys: list[ex.Expr]) -> Iterator[ex.Expr]
     written = [_WrittenKey(step.key, frame_slots.is_list_item(step)) for step in steps]
     match write.value:
         # `del table[key]` and `table.pop(key, None)` assign the whole dict, but affect one entry.
-        case ex.Removed(table, key) | ex.Conditional(ex.Membership(), ex.Removed(table, key)) if (
-            write.in_place and isinstance(table.type, ty.MapType)
-        ):
+        # Any other shape counts as a write of every entry.
+        case (
+            ex.Removed(table, key)
+            | ex.Conditional(test=ex.Membership(), then=ex.Removed(table, key))
+        ) if write.in_place and isinstance(table.type, ty.MapType):
             written.append(_WrittenKey(key, is_list_index=False))
         case _:
             pass

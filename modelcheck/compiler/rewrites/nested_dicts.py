@@ -30,7 +30,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeVar, cast
+from typing import TypeAlias, TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import key_places, read_place
 from modelcheck.compiler.lowering.core.builders import as_list
@@ -66,6 +66,9 @@ from modelcheck.source.span import Span
 _T = TypeVar("_T")
 _Loop = TypeVar("_Loop", st.For, ex.Generator)
 
+_Translated: TypeAlias = Expr
+"""An expression whose listed dicts are lists already.  It must not be visited again."""
+
 
 class DictLister:
     """Translates a module.  Raises: `SpecError` where an order or a dict's class is unknown."""
@@ -77,8 +80,8 @@ class DictLister:
         CPython does not have, after which the Python tier takes over.
         """
         self._listing = DictListing(is_chosen)
-        self._is_for_accelerator = is_chosen is not None
-        self._results: dict[int, tuple[object, object]] = {}
+        self._allows_extra_errors = is_chosen is not None
+        self._translations: dict[int, tuple[object, object]] = {}
         """Each node and its translation, by `id`.  Keeping the node keeps its `id` from reuse."""
 
     def is_listed(self, type_: Type) -> bool:
@@ -94,36 +97,41 @@ class DictLister:
         `node` must have the original types.  Statements must be visited through their function,
         since only that applies `check_flow` and `_expand`.
         """
-        if id(node) not in self._results:
-            self._results[id(node)] = node, self._rewrite(node)
-        return cast("_T", self._results[id(node)][1])
+        if id(node) not in self._translations:
+            self._translations[id(node)] = node, self._rewrite(node)
+        return cast("_T", self._translations[id(node)][1])
 
     def _visit_parts(self, node: _T) -> _T:
         """Return `node` with its operands and its type translated, but not the operation itself."""
         return cast("_T", map_parts(node, self.visit, with_types=True))
 
+    def _exempt_from_rewrite(self, node: Expr) -> None:
+        """Have later visits of this very object translate its operands, but keep its operation."""
+        self._translations[id(node)] = node, self._visit_parts(node)
+
     def _rewrite(self, node: object) -> object:
-        """Translate an original node.  Only `visit` calls this, so shared nodes stay shared."""
+        """Translate an original node.  Only `visit` calls this, so shared nodes stay shared.
+
+        The cases are disjoint, so their order does not matter, except for the default.
+        """
         match node:
             case ty.MapType() if self.is_listed(node):
                 return lists.list_type(self._visit_parts(node))
             case st.Function():
                 self._listing.check_flows(node)
-                return self._visit_parts(
-                    replace(node, body=expand_statements(node.body, self._expand))
-                )
+                expanded = expand_statements(node.body, self._expand)
+                return self._visit_parts(replace(node, body=expanded))
             case st.For() if is_fallible_search(node):
-                return self._search(node)
+                return self._fallible_search(node)
             case ex.Quantified(generators=clauses) if fallible_loops(node):
                 return replace(
-                    self._visit_parts(node), generators=tuple(map(self._search, clauses))
+                    self._visit_parts(node), generators=tuple(map(self._fallible_search, clauses))
                 )
             case ex.Constant() | ex.Literal() if self._listing.has_listed(node.type):
                 value = self._constant(node.value, node.type, node)
                 return ex.Literal(value, self.visit(node.type), span=node.span)
             # A list is evaluated before the call, and so may raise where a lazy argument does not.
-            # Only an accelerator may have such an extra error.
-            case ex.Call() if self._is_for_accelerator:
+            case ex.Call() if self._allows_extra_errors:
                 return _with_ordered_arguments(self._visit_parts(node))
             # A generator expression has an order once the dicts that it iterates over have one.
             case ex.ListComprehension(type=ty.IterableType(ordered=False)):
@@ -133,14 +141,14 @@ class DictLister:
                 self.is_listed(node.type)
             ):
                 return self._as_pairs(node)
-            case ex.Merge(left, right):
+            case ex.Merge(left, right) if not self.is_listed(node.type):
                 return replace(
                     self._visit_parts(node), left=self._as_map(left), right=self._as_map(right)
                 )
             case _:
                 return self._operation(node) or self._comparison(node) or self._visit_parts(node)
 
-    def _operation(self, node: object) -> Expr | None:
+    def _operation(self, node: object) -> _Translated | None:
         """Translate an operation on a listed dict, if this is one."""
         match node:
             case ex.Keys(table) | ex.MapValues(table) | ex.Items(table) if self.is_listed(
@@ -159,28 +167,29 @@ class DictLister:
                 | ex.GetOr(table, key)
                 | ex.Store(table, key)
             ) if self.is_listed(table.type):
-                # Each operand is evaluated once, and in order.
-                operands = [self.visit(child) for child in children(node) if is_expr(child)]
-                names = [
-                    ex.Local(self._listing.fresh_name(), value.type, span=key.span)
-                    for value in operands
-                ]
-                result = _keyed_operation(self._visit_parts(node), *names)
-                for local, operand in reversed([*zip(names, operands, strict=True)]):
-                    result = ex.Let(local.name, operand, result, result.type, span=node.span)
-                return result
+                return self._access_entry(node, key.span)
             case _:
                 return None
 
-    def _comparison(self, node: object) -> Expr | None:
+    def _access_entry(self, node: Expr, key_span: Span) -> _Translated:
+        """Apply `_keyed_operation` within `Let`s, which evaluate each operand once and in order."""
+        operands = [*map(self.visit, _operands(node))]
+        names = [
+            ex.Local(self._listing.fresh_name(), value.type, span=key_span) for value in operands
+        ]
+        result = _keyed_operation(self._visit_parts(node), *names)
+        for local, operand in reversed([*zip(names, operands, strict=True)]):
+            result = ex.Let(local.name, operand, result, result.type, span=node.span)
+        return result
+
+    def _comparison(self, node: object) -> _Translated | None:
         """Translate a test of equality, which ignores the order of plain dicts, if this is one."""
         if not isinstance(node, ex.Compare | ex.Membership | ex.CountOf | ex.IndexOf):
             return None
-        operands = [child for child in children(node) if is_expr(child)]
+        operands = _operands(node)
         tables = [find_types(ty.MapType, operand.type) for operand in operands]
-        if not all(tables) or not any(
-            self._listing.has_listed(operand.type) for operand in operands
-        ):
+        has_listed = any(self._listing.has_listed(operand.type) for operand in operands)
+        if not (all(tables) and has_listed):
             return None
         if len({table.is_ordered for table in tables[0] if self.is_listed(table)}) > 1:
             raise unknown_order(node.span, "a value with both a dict and an `OrderedDict`")
@@ -192,7 +201,7 @@ class DictLister:
         }
         return cast("Expr", map_parts(node, lambda part: copies.get(id(part), part)))
 
-    def _search(self, loop: _Loop) -> _Loop:
+    def _fallible_search(self, loop: _Loop) -> _Loop:
         """Translate a loop that may stop early, and some of whose iterations may raise.
 
         An example is `any(10 // n > 1 for n in table.values())`, where the order decides whether a
@@ -205,11 +214,11 @@ class DictLister:
         unordered = replace(self._visit_parts(view), operand=self._as_map(view.operand))
         return replace(self._visit_parts(loop), iterable=unordered)
 
-    def _as_map(self, table: Expr) -> Expr:
+    def _as_map(self, table: Expr) -> _Translated:
         """Translate a dict, listed or not, to an ordinary dict without an order."""
         return lists.as_map(self.visit(table)) if self.is_listed(table.type) else self.visit(table)
 
-    def _as_pairs(self, table: Expr) -> Expr:
+    def _as_pairs(self, table: Expr) -> _Translated:
         """Return the pairs of a dict, listed or not, in insertion order."""
         if not isinstance(table.type, ty.MapType) or table.type.frozen:
             raise unknown_order(table.span, f"a {ty.show_type(table.type)}")
@@ -240,12 +249,11 @@ class DictLister:
         """Translate `value`, which is the part of the constant `source` that has `type_`."""
         if not self._listing.has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
             return value
-        # Only a constant of the user's module has CPython's order.  Any other may have been
-        # computed by the interpreter, which sorts dicts.  `as_given` has the keys in the order in
-        # which the value was built.
-        is_written = isinstance(source, ex.Constant) and source.given_in is None
         match value, type_:
-            case MapValue(), ty.MapType(_, item) if is_written or len(value) <= 1:
+            case MapValue(), ty.MapType(value=item) if (
+                _has_cpython_order(source) or len(value) <= 1
+            ):
+                # `as_given` has the keys in the order in which the value was built.
                 pairs = [(key, self._constant(value[key], item, source)) for key in value.as_given]
                 is_listed = self.is_listed(type_)
                 return tuple(map(make_tuple_value, pairs)) if is_listed else MapValue(pairs)
@@ -318,7 +326,7 @@ class DictLister:
         is_items = isinstance(loop.iterable, ex.Items)
         # The failure is not CPython's, so only an accelerator may have it.  The test also needs the
         # value in a variable of its own, which `for pair in table.items()` does not provide.
-        if not self._is_for_accelerator or loop.unpack != is_items or may_choose(table):
+        if not self._allows_extra_errors or loop.unpack != is_items or may_choose(table):
             what = "a dict whose values the loop may change"
             raise unknown_order(span, what, "loop over its keys, and look each value up")
         names = loop.targets if is_items else (self._listing.fresh_name(), *loop.targets)
@@ -326,13 +334,14 @@ class DictLister:
         live = ex.Lookup(table, key, value.type, span=span)
         is_stale = self._differs_with_order(live, value, span)
         test = st.If(is_stale, (st.Fail("a value has changed", span=span),), (), span=span)
-        return st.For(names, True, clause.iterable, (test, *loop.body), span=loop.span)
+        return st.For(
+            names, unpack=True, iterable=clause.iterable, body=(test, *loop.body), span=loop.span
+        )
 
     def _differs_with_order(self, left: Expr, right: Expr, span: Span) -> Expr:
         """Build an untranslated `left != right` that also compares the order of inner dicts."""
         test = ex.Compare(ex.Relation.NE, left, right, span=span)
-        # `_comparison` would sort those dicts, so record the translation that `visit` is to use.
-        self._results[id(test)] = test, self._visit_parts(test)
+        self._exempt_from_rewrite(test)  # `_comparison` would sort those dicts.
         return test
 
 
@@ -352,8 +361,24 @@ def can_list_state(module: Module, lister: DictLister) -> bool:
     return True
 
 
+def _operands(node: Expr) -> list[Expr]:
+    return [*filter(is_expr, children(node))]
+
+
+def _has_cpython_order(constant: ex.Constant | ex.Literal) -> bool:
+    """Return whether it is a constant of the user's module, and no argument of a component.
+
+    Any other value may have been computed by the IR's interpreter, which sorts dicts.
+    """
+    return isinstance(constant, ex.Constant) and constant.given_in is None
+
+
 def _with_ordered_arguments(call: ex.Call) -> ex.Call:
-    """Pass an ordered view as a list: the helper's parameter was typed before it had an order."""
+    """Pass an ordered view as a list: the helper's parameter was typed before it had an order.
+
+    `first(table.keys())` becomes `first(list(table.keys()))`, and calls a copy of `first` whose
+    parameter is a list.  It is safe to leave a call as it is: the order analysis then judges it.
+    """
     callee = call.function
     arguments = dict(zip(callee.parameter_names, call.arguments, strict=True))
     views = {
@@ -364,7 +389,9 @@ def _with_ordered_arguments(call: ex.Call) -> ex.Call:
         if not isinstance(parameter.type.element, ty.TupleType)
         if parameter.name not in block_effects(callee.body).locals
     }
-    if not views or any(map(fallible_loops, walk(*callee.body))):  # see `DictLister._search`
+    if not views or any(
+        map(fallible_loops, walk(*callee.body))
+    ):  # see `DictLister._fallible_search`
         return call
 
     def visit(node: Node) -> Node:
@@ -383,7 +410,9 @@ def _with_ordered_arguments(call: ex.Call) -> ex.Call:
     return replace(call, function=copy, arguments=tuple((arguments | views).values()))
 
 
-def _keyed_operation(node: Expr, pairs: Expr, key: Expr, *values: Expr) -> Expr:
+def _keyed_operation(
+    node: _Translated, pairs: ex.Local, key: ex.Local, *values: ex.Local
+) -> _Translated:
     """Translate a `Lookup`, `GetOr`, `Removed` or `Store`, given locals that hold its operands.
 
     `values` has the default of a `GetOr`, or the new value of a `Store`.
@@ -406,8 +435,10 @@ def _has_distinct_keys(table: ex.MapComprehension) -> bool:
     """Return whether the key is the variable of the only loop, over a dict's keys or a sort."""
     match table.key, table.generators:
         case ex.Local(name), [
-            ex.Generator([target], False, ex.Keys() | ex.Sorted(ex.Keys()) | ex.Domain())
-            | ex.Generator([target, _], True, ex.Items())
+            ex.Generator(
+                [target], unpack=False, iterable=ex.Keys() | ex.Sorted(ex.Keys()) | ex.Domain()
+            )
+            | ex.Generator([target, _], unpack=True, iterable=ex.Items())
         ]:
             return name == target
         case _:

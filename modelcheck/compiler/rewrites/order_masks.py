@@ -9,8 +9,12 @@ That is needed for `==`, which ignores the order of every plain dict (`NO_ORDERS
 needed in an *accelerator*: compiled code that must have the same states as the *Python tier*, which
 runs the spec on CPython and stores the order of only some dicts.  An `OrderMask` says which.
 
-Invariant: `masked_types` and `sort_dicts` pass the same mask to each part of a type.  Nothing
-within an `OrderedDict` is sorted.  A value that cannot be sorted raises `SpecError` (MC186).
+The tier's side of this is in `engines/python/tier/heap.py`: `_child_masks` passes the bits down,
+and `child_order` sorts.  `test_a_spec_has_the_states_and_verdicts_of_the_tier` compares the two.
+
+Invariant: `masked_types` and `sort_dicts` pass the same mask to each part of a type.  The first
+finds what needs sorting, which is nothing within an `OrderedDict`.  The second rebuilds just those
+parts, and raises `SpecError` (MC186) for a container that it has no case for, such as a set.
 
 Tests: `tests/differential/engines/test_nested_orders.py`,
 `tests/differential/constructs/test_ordered_dicts.py`.
@@ -41,7 +45,10 @@ class OrderMask(NamedTuple):
     depths: int
     """Bit 0 is for the value itself, bit 1 for its items or attributes, and so on."""
     attribute_depths: Callable[[str, str], int]
-    """Given the names of a record class and an attribute: the bits that it has in any place."""
+    """Returns further `depths` for an attribute, which apply wherever its record is stored.
+
+    If the order of every `Node.hits` is stored, `attribute_depths("Node", "hits")` is `0b1`.
+    """
 
     @property
     def keeps_order(self) -> bool:
@@ -51,7 +58,8 @@ class OrderMask(NamedTuple):
         return self._replace(depths=self.depths >> 1)
 
     def of_attribute(self, record: str, name: str) -> OrderMask:
-        return self._replace(depths=self.depths >> 1 | self.attribute_depths(record, name))
+        inherited = self.of_items().depths
+        return self._replace(depths=inherited | self.attribute_depths(record, name))
 
 
 def _no_depths(_record: str, _name: str) -> int:
@@ -93,27 +101,26 @@ def sort_dicts(value: Expr, mask: OrderMask, listing: DictListing) -> Expr:
     tables = masked_types(type_, mask)
     if not any(listing.is_listed(table) and not is_kept for table, is_kept in tables):
         return value
-    if may_choose(value):
+    if may_choose(value):  # The copy may read `value` repeatedly, and a `oneof` would choose anew.
         raise unknown_order(span, "a dict that is chosen and compared")
 
-    def inner(part: Expr) -> Expr:
+    def sort_item(part: Expr) -> Expr:
         return sort_dicts(part, mask.of_items(), listing)
 
     match type_:
-        case ty.MapType(key_type, item) if listing.is_listed(type_) and not mask.keeps_order:
-            # The tier puts shorter sequences first, but `Sorted` is lexicographic.
-            if find_types(ty.ListType, key_type):
-                raise unknown_order(span, "a dict whose keys the tier sorts by length")
-            keys = ex.Keys(value, ty.IterableType(key_type, ordered=False), span=span)
-            ascending = ex.Sorted(keys, False, ty.ListType(key_type), span=span)
+        case ty.MapType() if listing.is_listed(type_) and not mask.keeps_order:
+            # {key: sort_item(value[key]) for key in sorted(value)}
+            ascending = _sorted_keys(value, type_.key)
             key, clause = bind(listing.fresh_name(), ascending)
-            entry = inner(ex.Lookup(value, key, item, span=span))
-            return ex.MapComprehension(key, entry, (clause,), type_, span=span)
+            entry = sort_item(ex.Lookup(value, key, type_.value, span=span))
+            return ex.MapComprehension(key, entry, generators=(clause,), type=type_, span=span)
         case ty.MapType():
-            return listing.map_values(value, inner)
+            # {key: sort_item(item) for key, item in value.items()}
+            return listing.map_values(value, sort_item)
         case ty.ListType() | ty.IterableType():
+            # [sort_item(element) for element in value]
             element, clause = bind(listing.fresh_name(), value)
-            return ex.ListComprehension(inner(element), (clause,), type_, span=span)
+            return ex.ListComprehension(sort_item(element), (clause,), type_, span=span)
         case ty.RecordType(name, fields):
             parts = (ex.Attribute(value, *field, span=span) for field in fields)
             values = tuple(
@@ -121,11 +128,22 @@ def sort_dicts(value: Expr, mask: OrderMask, listing: DictListing) -> Expr:
             )
             return ex.MakeRecord(values, type_, span=span)
         case ty.UnionType(members):
+            # A branch for each member that has a listed dict at some depth.
             result = value
             for member in filter(listing.has_listed, members):
                 copy = sort_dicts(ex.Narrow(value, member, span=span), mask, listing)
                 test = ex.IsInstance(value, (member,), span=span)
-                result = ex.Conditional(test, copy, result, type_, span=span)
+                result = ex.Conditional(test, then=copy, otherwise=result, type=type_, span=span)
             return result
         case _:
             raise unknown_order(span, f"a dict in a {ty.show_type(type_)}")
+
+
+def _sorted_keys(table: Expr, key_type: Type) -> Expr:
+    """Build `sorted(table)`, unless the tier would sort these keys differently."""
+    span = table.span
+    # The tier puts shorter sequences first, but `Sorted` is lexicographic.
+    if find_types(ty.ListType, key_type):
+        raise unknown_order(span, "a dict whose keys the tier sorts by length")
+    keys = ex.Keys(table, ty.IterableType(key_type, ordered=False), span=span)
+    return ex.Sorted(keys, descending=False, type=ty.ListType(key_type), span=span)

@@ -96,12 +96,16 @@ def specialise(
 ) -> Specialisation | None:
     """Substitute each function that `call` passes; return `None` if it passes none.
 
+    `definition` and `call` stay unchanged.
     `scope` is the caller's, and `spec_name` is the helper's name for the caller's `self`, if any.
     Requires: the helper is not recursive, belongs to the caller's component, and is not called
     through `old`.  So `self` means the same state in the helper as at the call.
     Raises: `LoweringError` if a function cannot move into the helper.
     """
-    converter = _ClosureConverter(definition, call, scope, spec_name)
+    # The converter edits these copies in place.  It replaces arguments, but never edits one.
+    definition_copy = deepcopy(definition)
+    call_copy = located(ast.Call(call.func, [*call.args], [*map(copy, call.keywords)]), call)
+    converter = _ClosureConverter(definition_copy, call_copy, scope, spec_name)
     return converter.run(is_method=is_method, is_same_module=is_same_module)
 
 
@@ -118,18 +122,14 @@ class _NameSupply:
 
 
 class _ClosureConverter:
-    """Replaces each function in a copy of a call by the values that the function captures.
-
-    To classify an argument, it may lower it and discard the IR.  That emits no statement: lowering
-    raises `NeedsStatement` for an expression with an effect.
-    """
+    """Replaces each function in a copy of a call by the values that the function captures."""
 
     def __init__(
         self, definition: ast.FunctionDef, call: ast.Call, scope: Scope, spec_name: str | None
     ) -> None:
-        self.definition = deepcopy(definition)
+        self.definition = definition
         self.scope = scope
-        self.call = located(ast.Call(call.func, [*call.args], [*map(copy, call.keywords)]), call)
+        self.call = call
         self.names = _NameSupply(definition, call)
         self.spec_name = spec_name or self.names.fresh("spec")
         self.functions: dict[str, ast.expr] = {}
@@ -198,32 +198,27 @@ class _ClosureConverter:
         if ast.get_docstring(self.definition):
             body = body[1:]
         match body:
-            case [ast.For(iter=use) | ast.Expr(ast.Call(ast.Attribute(), [use])), *_] if (
-                is_name(use, parameter) and all_names(self.definition).count(parameter) == 1
-            ):
-                try:
-                    # Only lowering can tell whether the callee is a generator.
-                    dispatch.lower_expr(argument, self.scope)
-                except GeneratorCall as request:
-                    return request.node is argument
-                return False
+            case [ast.For(iter=use) | ast.Expr(ast.Call(func=ast.Attribute(), args=[use])), *_]:
+                is_used_once = all_names(self.definition).count(parameter) == 1
+                return (
+                    is_name(use, parameter)
+                    and is_used_once
+                    and _is_generator_call(argument, self.scope)
+                )
             case _:
                 return False
 
     def _capture(self, function: ast.expr) -> ast.expr:
         """Pass the caller's locals that `function` reads; return it in the helper's names."""
         scope = self.scope
-        # `names_in` leaves out the variables of comprehensions, but not those of the function.
-        free = names_in(function) - _own_names(function)
+        free = _free_names(function)
         renaming = {scope.self_name: self.spec_name} if scope.self_name else {}
-        # `locals` has those declared so far, and `local_names` those assigned anywhere in the body.
-        for name in sorted(free & {*scope.locals, *scope.local_names}):
+        for name in sorted(free & scope.all_local_names()):
             renaming[name] = self._add_parameter(name)
             keyword = ast.keyword(renaming[name], ast.Name(name, ast.Load()))
             self.call.keywords.append(located(keyword, function))
-        helper_locals = bound_names(walk(self.definition)[1:])  # The first node is the `def`.
         used_globals = free - renaming.keys()
-        if hidden := used_globals & {*helper_locals, "super"}:
+        if hidden := used_globals & _names_with_local_meaning(self.definition):
             self._refuse(f"`{min(hidden)}` has another meaning in it: use another name")
         # The copy has the new names in nested scopes too, binders included, so shadowing is kept.
         return renamed(function, renaming)
@@ -260,7 +255,9 @@ class _Substituter(ast.NodeTransformer):
         if isinstance(function, ast.Attribute):
             for part in walk(function):
                 ast.copy_location(part, node)
-            vars(function)["written_as"] = node.id  # for `member_access._written_text`
+            # Only diagnostics read this (`member_access._written_text`), to quote the user's
+            # `send` instead of `send.append`.
+            vars(function)["written_as"] = node.id
         return function
 
     def visit_Expr(self, node: ast.Expr) -> ast.stmt | list[ast.stmt]:
@@ -281,8 +278,13 @@ class _Substituter(ast.NodeTransformer):
     def _inline_calls(self, node: ast.stmt) -> list[ast.stmt]:
         """Expand `(lambda m: ...)(value)` or the call of a `LoopBody`; keep any other statement."""
         match node:
-            case ast.Expr(ast.Call(ast.Lambda() | LoopBody() as function, values, [])):
-                fresh = {name: self.names.fresh(name) for name in sorted(_own_names(function))}
+            case ast.Expr(
+                ast.Call(ast.Lambda() | LoopBody() as function, args=values, keywords=[])
+            ):
+                fresh = {
+                    name: self.names.fresh(name)
+                    for name in sorted(_parameters_and_locals(function))
+                }
                 inlined = _inline(renamed(function, fresh), values)
                 parts = (self._inline_calls(located(statement, node)) for statement in inlined)
                 # If `_inline` has declined, the call stays, and is lowered as an expression.
@@ -312,11 +314,39 @@ def _inline(function: ast.expr, values: list[ast.expr]) -> list[ast.stmt]:
             return []
 
 
-def _own_names(function: ast.expr) -> set[str]:
+# --- Names.  In `lambda m: self.post(n, m)`, `m` is a parameter, and `self` and `n` are free.
+
+
+def _free_names(function: ast.expr) -> set[str]:
+    """Return the names that a passed function takes from its caller or from its module."""
+    # `names_in` leaves out the variables of comprehensions, but not those of the function.
+    return names_in(function) - _parameters_and_locals(function)
+
+
+def _names_with_local_meaning(helper: ast.FunctionDef) -> set[str]:
+    """Return `super`, and every name that is bound in `helper` or in a scope nested in it."""
+    _def_statement, *inner_nodes = walk(helper)
+    return {"super", *bound_names(inner_nodes)}
+
+
+def _parameters_and_locals(function: ast.expr) -> set[str]:
     """Return the parameters and locals of a lambda or a `LoopBody`, outside its nested scopes."""
     if isinstance(function, ast.Lambda):
         return {*bound_names(walk(function.args)), *block_locals([function.body])}
     return set(block_locals([function]))
+
+
+# --- Kinds of arguments.  Only lowering knows types, so these may lower a node and discard the IR.
+# That emits no statement: lowering raises `NeedsStatement` for an expression with an effect.
+
+
+def _is_generator_call(node: ast.expr, scope: Scope) -> bool:
+    """Return whether `node` itself, and not just an operand of it, calls a generator."""
+    try:
+        dispatch.lower_expr(node, scope)
+    except GeneratorCall as request:
+        return request.node is node
+    return False
 
 
 def _is_global_function(node: ast.expr, scope: Scope) -> bool:

@@ -6,6 +6,7 @@ Generated variables have a space in their names, so they cannot capture a user's
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.lowering.core.effects import IDENTITY
@@ -180,6 +181,11 @@ def with_value(value: Expr, name: str, build: Callable[[Expr], Expr]) -> Expr:
 def type_with_default(type_: Type, default: Expr | None) -> Type:
     """Return the type of a result that is of `type_`, or else the default, if there is one."""
     return type_ if default is None else assignable_join(type_, default.type)
+
+
+def true_or_recompile(guess: Expr) -> ex.Lookup:
+    """Build a test that is true, or else has the spec compiled again without this guess."""
+    return replace(presumed(guess), is_presumed=True)
 
 
 def presumed(condition: Expr) -> ex.Lookup:

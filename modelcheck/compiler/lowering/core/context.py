@@ -224,6 +224,11 @@ class LoweringContext:
     def __post_init__(self) -> None:
         self.classes = {**self.inference.classes}
 
+    def lowered_helpers(self) -> set[object]:
+        """Return a new set of the Python functions that this round has lowered as helpers."""
+        # A helper that takes functions is lowered only as copies, so `functions` lacks it.
+        return {key.function for key in self.functions} | self.higher_order_helpers
+
     def admits_new_type(self) -> bool:
         """Return whether to compile a type that an earlier release lacks, and record its use.
 

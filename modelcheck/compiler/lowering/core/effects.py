@@ -14,20 +14,13 @@ locals, which may refer to an object of the state or of an argument:
         node.term += 1           # ... so `may_mutate` is true,
         return node              # and so is `may_return_alias`.
 
-The analysis is flow-insensitive.  It follows a borrowed object through these expressions:
+The analysis is flow-insensitive.  It does not follow an object into a new record or dict, or
+through `append`.  That is left to `checks/alias_analysis.py`, which runs on the finished IR and
+refuses a mutation of a shared object (MC180): see
+`test_an_object_that_is_shared_and_mutated_is_not_compiled`.
 
-    a field, local, attribute, item, `get`, conditional or call     `_is_borrowed`
-    also a new list, such as `[node]` or `nodes[1:]`                `_is_or_lists_borrowed`
-    a new record or dict, or a local list after `append(node)`      not followed
-
-An object that it does not follow is left to the alias analysis, which runs on the finished IR and
-refuses to compile a mutation of a shared object (MC180).  A tuple cannot hold a mutable object.
-
-The answers shape the IR, and saved searches and proofs recognise a spec by a hash of its IR.  So a
-spec that compiles must keep its answers, which `tests/unit/compiler/test_attempts.py` and
-`tests/golden/` check on samples.  That is why the second row applies only to a function with
-`follows_lists`.  Lowering sets that flag where it changes no answer, and throughout a spec that
-needs the more precise of its modes (`Fallback.OBJECTS`).  Add a new form to the second row.
+A changed answer changes a spec's IR.  So `_is_borrowed` stays as released, and a new form of
+expression gets a case in `_is_or_lists_borrowed`.
 
 Tests: `tests/differential/constructs/test_references.py` and `test_helper_forms.py` beside it.
 """
@@ -36,7 +29,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterator
-from typing import Final
+from typing import Final, TypeAlias
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.ir import expr as ex
@@ -72,6 +65,12 @@ from modelcheck.source.span import Span
 IDENTITY: Final = "operator.is_"
 """The name of the generated function for `is`."""
 
+_BorrowTest: TypeAlias = Callable[[Expr, set[str]], bool]
+"""`_is_borrowed` or `_is_or_lists_borrowed`: judges a value, given the borrowed locals."""
+
+
+# --- Calls that need a statement of their own.
+
 
 class NeedsStatement(LoweringError):
     """Asks for `node` to be hoisted into an assignment; the diagnostic applies if it cannot be.
@@ -106,6 +105,9 @@ def caught_raises(context: LoweringContext, *code: Node) -> dict[Span, st.Fail]:
     }
 
 
+# --- Mutable objects.
+
+
 def is_mutable_inside(type_: Type) -> bool:
     """Return whether a value of the type may be, or contain, a mutable object."""
     match type_:
@@ -127,6 +129,9 @@ def holds_objects(type_: Type) -> bool:
 def is_identity_test(node: Node) -> bool:
     """Return whether a node is an `is` between objects."""
     return isinstance(node, ex.Call) and node.function.name == IDENTITY
+
+
+# --- The effects of a helper.
 
 
 @memoised
@@ -161,12 +166,6 @@ def impure_call_error(function: st.Function, name: str, span: Span) -> ImpureCal
     return ImpureCallInExpression(name, effect, span=span)
 
 
-def return_in_loop(body: tuple[st.Stmt, ...]) -> st.Return | None:
-    """Return the first `return` statement that is inside a loop, if there is one."""
-    loops = find_nodes(st.For, *body)
-    return next(find_nodes(st.Return, *loops), None)
-
-
 @memoised
 def may_return_alias(function: st.Function) -> bool:
     """Return whether a helper may return a mutable object of the state or of its arguments."""
@@ -180,10 +179,10 @@ def may_return_alias(function: st.Function) -> bool:
     return any(borrows(result, borrowed) for result in return_values(function))
 
 
-def _borrowed_locals(function: st.Function, borrows: Callable[[Expr, set[str]], bool]) -> set[str]:
+def _borrowed_locals(function: st.Function, borrows: _BorrowTest) -> set[str]:
     """Return the locals that may refer to an object of the state or of an argument.
 
-    `borrows` is `_is_borrowed` or `_is_or_lists_borrowed`, and decides that for one assigned value.
+    An `in_place` assignment stands for a mutation, such as `append`, and so binds nothing.
     """
     borrowed = set(function.parameter_names)
     nodes = [*walk_statements(function.body)]
@@ -193,11 +192,14 @@ def _borrowed_locals(function: st.Function, borrows: Callable[[Expr, set[str]], 
         count = len(borrowed)
         for node in nodes:
             match node:
-                case st.Assign(st.LocalPlace(name), value, in_place=False) | st.CallStmt(
-                    value, st.LocalPlace(name)
+                case (
+                    st.Assign(place=st.LocalPlace(name), value=value, in_place=False)
+                    | st.CallStmt(result=st.LocalPlace(name), call=value)
                 ) if borrows(value, borrowed):
                     borrowed.add(name)
-                case st.For(targets, _, iterable) if _reads_borrowed(iterable, borrowed):
+                case st.For(targets=targets, iterable=iterable) if _reads_borrowed(
+                    iterable, borrowed
+                ):
                     borrowed.update(targets)
                 case _:
                     pass
@@ -205,12 +207,16 @@ def _borrowed_locals(function: st.Function, borrows: Callable[[Expr, set[str]], 
 
 
 def _is_borrowed(value: Expr, borrowed: set[str]) -> bool:
-    """Return whether `value` may be a mutable part of a field or of a `borrowed` local."""
+    """Return whether `value` may be a mutable part of a field or of a `borrowed` local.
+
+    Add no cases here: the answers shape the IR, whose hash identifies saved searches and proofs.
+    See `test_a_spec_that_compiles_without_following_lists_keeps_its_released_digest`.
+    """
     match value:
         case _ if not is_mutable_inside(value.type):
             return False
-        case ex.Conditional(_, then, otherwise) | ex.GetOr(then, _, otherwise):
-            return _is_borrowed(then, borrowed) or _is_borrowed(otherwise, borrowed)
+        case ex.Conditional(then=first, otherwise=second) | ex.GetOr(operand=first, default=second):
+            return _is_borrowed(first, borrowed) or _is_borrowed(second, borrowed)
         case ex.Lookup(operand) | ex.Index(operand) | ex.Attribute(operand) | ex.Narrow(operand):
             return _is_borrowed(operand, borrowed)
         case ex.Call(function):
@@ -220,7 +226,12 @@ def _is_borrowed(value: Expr, borrowed: set[str]) -> bool:
 
 
 def _is_or_lists_borrowed(value: Expr, borrowed: set[str]) -> bool:
-    """Like `_is_borrowed`, but also true of a new list of borrowed objects, and of its items."""
+    """Like `_is_borrowed`, but also true of a new list of borrowed objects, and of its items.
+
+    Examples are `[node]` and `nodes[1:]`.  This applies to a function with `follows_lists`, which
+    `functions.lower_function` sets if it changes no answer, or if the spec needs the more precise
+    mode of lowering (`Fallback.OBJECTS`).
+    """
     match value:
         case _ if not is_mutable_inside(value.type):
             return False
@@ -271,12 +282,13 @@ def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
                 return True
             case _:
                 pass
-    if not mutated:
-        return False
     # After `picked = [self.node]`, `picked[0].term = 1` is an effect, but `picked.pop()` is none.
     # So a list of borrowed objects counts only if the mutation goes deeper than the list itself.
-    if function.follows_lists and deeply_mutated & _borrowed_locals(
-        function, _is_or_lists_borrowed
-    ):
-        return True
-    return bool(mutated & _borrowed_locals(function, _is_borrowed))
+    return _has_borrowed(mutated, function, _is_borrowed) or (
+        function.follows_lists and _has_borrowed(deeply_mutated, function, _is_or_lists_borrowed)
+    )
+
+
+def _has_borrowed(names: set[str], function: st.Function, borrows: _BorrowTest) -> bool:
+    """Return whether one of `names` is a borrowed local of `function`."""
+    return bool(names) and not names.isdisjoint(_borrowed_locals(function, borrows))

@@ -128,6 +128,10 @@ class Scope:
         """Return all the syntax nodes of the function's body."""
         return walk(*self.statements)
 
+    def all_local_names(self) -> set[str]:
+        """Return the locals declared so far, and those that are assigned anywhere in the body."""
+        return {*self.locals, *self.local_names}
+
     def report(self, diagnostic: Diagnostic) -> None:
         self.context.report(diagnostic)
 
@@ -229,6 +233,13 @@ class Scope:
             allows_old=self.allows_old,
             call_stack=(*self.call_stack, call),
         )
+
+    @contextmanager
+    def temporarily_poisoned(self, names: Iterable[str]) -> Generator[None]:
+        """Poison those of `names` that are unassigned.  Afterwards, restore all the bindings."""
+        with self.nested_bindings({}):
+            self.poisoned |= set(names) - self.assigned
+            yield
 
     @contextmanager
     def nested_bindings(

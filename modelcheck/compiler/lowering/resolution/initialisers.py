@@ -105,9 +105,9 @@ def _flatten(
     unit, original = find_definition(function, context, span, cls.__name__)
     inliner = _Inliner(cls, owner, original, unit, context)
     definition = inliner.flatten(original, name)
-    # `admits_new_type` asks for the fallback, and returns whether it is in use yet.  The user has
-    # nothing to fix, so there is no hint.
-    if inliner.needs_fallback and not context.admits_new_type():
+    # `admits_new_type` asks for that mode, and returns whether it is on yet.  The user has nothing
+    # to fix, so there is no hint.
+    if inliner.needs_objects_mode and not context.admits_new_type():
         raise inliner.error(original, "")
     assigned = _definitely_assigned(definition.body, inliner.own).union(given)
     fields = _collect_fields(definition, name, assigned, inliner)
@@ -118,7 +118,7 @@ def _flatten(
         definition,
         inliner.own,
         fields,
-        has_inlined_calls=inliner.count > 0,
+        has_inlined_calls=inliner.inlined_calls > 0,
     )
 
 
@@ -165,8 +165,9 @@ def _resolve_uses_of_self(
         if not is_static and not has_class_constant(cls, use.attr, context):
             hint = f"`{name}` uses `{own}.{use.attr}`: write out what that returns"
             raise inliner.error(node, hint)
+        # Earlier releases ran such a spec on CPython, so a mistake found here must be only a note.
         context.inference.note_newly_compiled()
-        bind_class(node, cls)
+        bind_class(node, cls)  # The node carries the class, so its module need not name it.
 
 
 class _Inliner(ast.NodeTransformer):
@@ -174,6 +175,13 @@ class _Inliner(ast.NodeTransformer):
 
     `cls` is the class being constructed, and `owner` is the one among it and its bases that defines
     the initialiser `root`.  An instance serves for one call of `flatten`.
+
+        self.f()               `visit_Expr`         inlines the body of `f`
+        x = self.f()           `visit_Assign`       tries the same, or else goes on to the next row
+        any other `self.f`     `visit_Attribute`    makes `f` a nested function
+
+    Each visits the body of `f` in turn.  That ends, because a method in `call_stack` is not inlined
+    again, and one in `closures` is not copied again.
     """
 
     def __init__(
@@ -194,26 +202,26 @@ class _Inliner(ast.NodeTransformer):
             if name in unit.namespace or hasattr(builtins, name)
         }
         """The globals that the initialiser's variables hide, and so inlined code cannot use."""
-        self.stack = [(owner, root.name)]
+        self.call_stack = [(owner, root.name)]
         """The class and name of each method that is being inlined, for `super()` and recursion."""
-        self.count = 0
+        self.inlined_calls = 0
         """The number of calls inlined so far, which makes the names of their locals unique."""
         self.closures: dict[str, ast.FunctionDef] = {}
         """The nested functions made so far, by names such as "self.quorum"."""
-        self.needs_fallback = False
-        """Whether it has met a form that was released together with `Fallback.OBJECTS`.
+        self.needs_objects_mode = False
+        """Whether it has met a form that compiles only in the lowering mode `Fallback.OBJECTS`.
 
-        That mode gives some other constructs different IR, which stored proofs identify by a hash.
-        So the set of these forms is fixed.  For a form that you add, call `note_newly_compiled`,
-        which changes no IR and only keeps the compiler from rejecting a spec that used to pass.
+        These are `return`, `x = self.f()`, a nested function, and an inlined `match` or `try`.  The
+        list is fixed, since the mode changes the IR's hash, which stored proofs record.  For a new
+        form, call `note_newly_compiled` instead, as `_resolve_uses_of_self` does.
         """
 
     def flatten(self, original: ast.FunctionDef, name: str) -> ast.FunctionDef:
         """Return a copy of the method `name` with its calls inlined, and without `return`."""
         definition: ast.FunctionDef = self.visit(deepcopy(original))
-        self.needs_fallback |= has_return(definition)
+        self.needs_objects_mode |= has_return(definition)
         if not any(returned_values(original)):  # CPython raises if `__init__` returns a value.
-            definition.body = without_returns(definition.body, [])
+            definition.body = without_returns(definition.body, targets=[])
         if returns := of_type(walk(definition), ast.Return):
             raise self.error(returns[0], f"replace the `return` in `{name}` by `if` and `else`")
         definition.body[:0] = self.closures.values()  # only now, since they keep their `return`s
@@ -232,48 +240,55 @@ class _Inliner(ast.NodeTransformer):
         name = f"{self.own}.{node.attr}"
         if name not in self.closures:
             unit, method = find_definition(function, self.context, self.unit.span(node), name)
-            # In a nested function, the initialiser's variables would hide globals, and `super`
-            # would have another class.  `_resolve_uses_of_self` reports a use that stays.
-            is_captured = {"super", *self.hidden_globals} & names_in(method)
-            has_same_self = [*signature_of(function).parameters][:1] == [self.own]
-            if unit.name != self.unit.name or is_captured or not has_same_self:
-                return node
-            closure = self.closures[name] = deepcopy(method)
-            closure.name, closure.decorator_list = name, list[ast.expr]()
-            (closure.args.posonlyargs or closure.args.args).pop(0)
-            if _stores(self.generic_visit(closure), self.own):
+            if not self._can_nest(function, method, unit):
+                return node  # `_resolve_uses_of_self` reports it.
+            closure = _as_nested_function(method, name)
+            self.closures[name] = closure  # before the visit, which may meet the method again
+            self.generic_visit(closure)
+            if _stores(closure, self.own):
                 raise self.error(
                     node, f"call `{name}` in a statement of its own: `x = {name}(...)`"
                 )
-        self.needs_fallback = True
+        self.needs_objects_mode = True
         callee = ast.Name(name, ast.Load())
         is_property = function is not member
         return located(ast.Call(callee, [], []) if is_property else callee, node)
 
+    def _can_nest(self, function: FunctionType, method: ast.FunctionDef, unit: UserModule) -> bool:
+        """Return whether every name in a method would keep its meaning inside the initialiser."""
+        changed_names = {"super", *self.hidden_globals} & names_in(method)
+        has_same_self = [*signature_of(function).parameters][:1] == [self.own]
+        return unit.name == self.unit.name and has_same_self and not changed_names
+
     def visit_Expr(self, node: ast.Expr) -> ast.AST | list[ast.stmt]:
-        return self._inline_statement(node, []) or self.generic_visit(node)
+        return self._inline_statement(node, targets=[]) or self.generic_visit(node)
 
     def visit_Assign(self, node: ast.Assign) -> ast.AST | list[ast.stmt]:
         """Inline `x = self.f(...)` if that is possible, or else make `f` a nested function."""
-        saved = self.stack.copy(), self.closures.copy()
+        saved = self.call_stack.copy(), self.closures.copy()
         try:
             block = self._inline_statement(deepcopy(node), node.targets)
         except LoweringError:  # A nested function can do more, such as return from a loop.
-            self.stack, self.closures = saved
+            # The rest needs no undoing: a gap in the numbers of the calls keeps names unique, and a
+            # nested function sets `needs_objects_mode` too.
+            self.call_stack, self.closures = saved
             block = list[ast.stmt]()
-        self.needs_fallback |= bool(block)
+        self.needs_objects_mode |= bool(block)
         return block or self.generic_visit(node)
 
     def _inline_statement(
         self, node: ast.Expr | ast.Assign, targets: list[ast.expr]
     ) -> list[ast.stmt]:
-        """Return the body of the method that `node` calls, or nothing if it calls none."""
+        """Return the body of the method that `node` calls, or nothing if it calls none.
+
+        Raises: `LoweringError` if that method cannot be inlined.
+        """
         call, mro = node.value, self.cls.__mro__
         if not isinstance(call, ast.Call) or not isinstance(call.func, ast.Attribute):
             return []
         receiver, name, arguments = ast.unparse(call.func.value), call.func.attr, call.args
         # `caller` is the class that defines the method in which this call is written.
-        caller, _ = self.stack[-1]
+        caller, _ = self.call_stack[-1]
         base = None if receiver in self.hidden_globals else self.unit.namespace.get(receiver)
         passes_self = bool(arguments) and is_name(arguments[0], self.own)
         # Find the classes in which CPython would look the method up.
@@ -286,19 +301,19 @@ class _Inliner(ast.NodeTransformer):
         owner, function = find_member(name, mro) or (object, None)
         if function is object.__init__ and not any((arguments, call.keywords, targets)):
             return [located(ast.Pass(), node)]
-        if not isinstance(function, FunctionType) or (owner, name) in self.stack:
+        if not isinstance(function, FunctionType) or (owner, name) in self.call_stack:
             return []
-        assignments, body = self._inline(function, arguments, call, targets)
+        assignments, body = self._instantiate(function, arguments, call, targets)
         assignments = self._visit_block(assignments)  # An argument has the caller's `super()`.
-        self.stack.append((owner, name))
+        self.call_stack.append((owner, name))
         body = self._visit_block(body)
-        self.stack.pop()
+        self.call_stack.pop()
         return assignments + body
 
     def _visit_block(self, block: list[ast.stmt]) -> list[ast.stmt]:
         return vars(self.generic_visit(ast.Module(block, [])))["body"]
 
-    def _inline(
+    def _instantiate(
         self,
         function: FunctionType,
         arguments: list[ast.expr],
@@ -316,11 +331,13 @@ class _Inliner(ast.NodeTransformer):
             raise self.error(call, hint)
         values = self._bind_arguments(function, original, arguments, call)
         own, *parameters = signature_of(function).parameters
-        self.count += 1
-        prefix = f"{original.name.strip('_')}{self.count}"
+        self.inlined_calls += 1
+        prefix = f"{original.name.strip('_')}{self.inlined_calls}"
         renamed = {name: f"{prefix}.{name}" for name in (*parameters, *function_locals(original))}
         renamed[own] = self.own
-        body = without_returns(self._renamed_body(original, renamed, call), targets)
+        body = self._renamed_body(original, renamed, call)
+        # `return x` becomes `targets = x`.  This follows the renaming: `targets` are the caller's.
+        body = without_returns(body, targets)
         kinds = {*map(type, ast.walk(ast.Module(body, [])))}
         # A `yield` makes a generator even after a `return`, where `body` no longer has it.
         if isgeneratorfunction(function) or kinds & _NOT_INLINED:
@@ -373,7 +390,7 @@ class _Inliner(ast.NodeTransformer):
         """Return a copy of the body of the method that `call` calls, with its variables renamed."""
         body = deepcopy(method).body
         for node in walk(*body):
-            self.needs_fallback |= isinstance(node, ast.Return | ast.Match | ast.Try)
+            self.needs_objects_mode |= isinstance(node, ast.Return | ast.Match | ast.Try)
             if (field := _NAME_FIELDS.get(type(node))) is not None:
                 name = getattr(node, field)
                 setattr(node, field, renamed.get(name, name))
@@ -381,6 +398,16 @@ class _Inliner(ast.NodeTransformer):
                     hint = f"rename `{name}` here, which `{ast.unparse(call.func)}` also uses"
                     raise self.error(call, hint)
         return body
+
+
+def _as_nested_function(method: ast.FunctionDef, name: str) -> ast.FunctionDef:
+    """Return a copy called `name`, without decorators and without the parameter `self`."""
+    function = deepcopy(method)
+    function.name = name
+    function.decorator_list.clear()
+    parameters = function.args.posonlyargs or function.args.args
+    del parameters[0]
+    return function
 
 
 def _stores(node: ast.AST, own: str) -> list[ast.Attribute]:

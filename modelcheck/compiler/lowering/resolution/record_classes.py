@@ -63,7 +63,7 @@ def is_frozen(cls: type) -> bool:
 
 def is_plain_class(cls: object, context: LoweringContext) -> bool:
     """Return whether `cls` has methods, and it and its bases are the user's and no dataclasses."""
-    if not _is_ordinary_class(cls):
+    if not _has_harmless_metaclass(cls):
         return False
     bases = _own_bases(cls)
     if any(
@@ -73,7 +73,7 @@ def is_plain_class(cls: object, context: LoweringContext) -> bool:
     return any(isinstance(member, FunctionType) for base in bases for member in vars(base).values())
 
 
-def _is_ordinary_class(obj: object) -> TypeGuard[type]:
+def _has_harmless_metaclass(obj: object) -> TypeGuard[type]:
     """Return whether `obj` is a class without a metaclass that could change how it behaves."""
     return type(obj) in {type, ABCMeta}
 
@@ -83,7 +83,7 @@ def _own_bases(cls: type) -> list[type]:
 
 
 def is_predefined(definition: type | FunctionType) -> bool:
-    """Return whether a class or function belongs to the standard library or to the language."""
+    """Return whether a class or function is from the standard library or `modelcheck.lang`."""
     # `functools.wraps` overwrites the `__module__` of a function, but not its globals.
     module = getattr(definition, "__globals__", {}).get("__name__", definition.__module__)
     return is_standard(definition) or str(module).startswith("modelcheck.lang.")
@@ -93,14 +93,18 @@ def is_newly_compiled(cls: type[Any]) -> bool:
     """Return whether an earlier release ran a spec with this record class on CPython.
 
     That is so for computed fields, `eq=False`, inheritance without a decorator, and a plain class
-    without `__init__`.  Callers use it to keep such a spec valid, and the IR of others unchanged.
+    without `__init__`.  This is a fixed list, with two effects, each of which has a test:
+
+    - `test_a_mistake_that_only_a_compiled_class_reveals_is_a_note`
+    - `test_an_object_that_the_spec_does_not_read_leaves_its_digest_alone`
     """
     if is_decorated(cls):
         is_computed = hasattr(cls, "__post_init__") or not all(field.init for field in fields(cls))
         return is_computed or not vars(cls)["__dataclass_params__"].eq
     if issubclass(cls, tuple):
-        return "_fields" not in vars(cls)
-    return cls.__bases__ != (object,) or bool(cls.__subclasses__()) or "__init__" not in vars(cls)
+        return "_fields" not in vars(cls)  # a subclass of a named tuple
+    is_in_hierarchy = cls.__bases__ != (object,) or bool(cls.__subclasses__())
+    return is_in_hierarchy or "__init__" not in vars(cls)
 
 
 # --- Class hierarchies.
@@ -122,29 +126,38 @@ def observe_construction(cls: type, context: LoweringContext) -> None:
     inference = context.inference
     if cls not in inference.constructed and not issubclass(cls, tuple):
         inference.constructed.append(cls)
-        inference.is_outdated |= any(
-            context.hierarchies[base] != _possible_classes(base, context)
-            for base in cls.__mro__
-            if base in context.hierarchies
-        )
+        inference.is_outdated |= _has_outdated_base(cls, context)
+
+
+def _has_outdated_base(cls: type, context: LoweringContext) -> bool:
+    """Return whether an answer of `concrete_classes` for `cls` or a base would now be different."""
+    answers = context.hierarchies
+    return any(
+        answers[base] != _possible_classes(base, context) for base in cls.__mro__ if base in answers
+    )
 
 
 def _possible_classes(cls: type, context: LoweringContext) -> list[type]:
-    """Compute `concrete_classes` from the constructions that have been observed so far."""
+    """Compute `concrete_classes` from the constructions so far.  This changes no state."""
     hierarchy = dict.fromkeys((cls, *_subclasses(cls, context)))
     concrete = [record for record in hierarchy if not isabstract(record)]
     decorated = [*filter(is_decorated, concrete)]
     constructed = [record for record in context.inference.constructed if cls in record.__mro__]
-    if others := [record for record in constructed if record not in decorated]:
+    constructed_undecorated = [record for record in constructed if record not in decorated]
+    if not constructed_undecorated:
+        return decorated or _initial_guess(concrete, context)
+    if all(map(is_frozen, constructed)):
         # An immutable record can also be an action's argument, which no code constructs.
-        return [*decorated, *others] if all(map(is_frozen, constructed)) else constructed
-    # Without a dataclass or an instance, any one record class lets this round go on.
-    guesses = (
-        record
-        for record in concrete
-        if field_names(record) is not None or is_plain_class(record, context)
-    )
-    return decorated or [*guesses][:1]
+        return [*decorated, *constructed_undecorated]
+    return constructed
+
+
+def _initial_guess(classes: list[type], context: LoweringContext) -> list[type]:
+    """Return the first record class, if any, so that lowering can go on to find an instance."""
+    records = [
+        cls for cls in classes if field_names(cls) is not None or is_plain_class(cls, context)
+    ]
+    return records[:1]
 
 
 def _subclasses(cls: type, context: LoweringContext) -> Iterator[type]:
@@ -162,21 +175,22 @@ def instances_of(cls: object, type_: Type, context: LoweringContext) -> list[Typ
     This is for hierarchies with undecorated subclasses, where the union that `cls` names may still
     be a guess.  For any other `cls` it returns `None`, and the caller uses its declared type.
     """
-    if not _is_ordinary_class(cls) or context.loaded.local_module(cls.__module__) is None:
-        return None
+    if not _has_harmless_metaclass(cls) or context.loaded.local_module(cls.__module__) is None:
+        return None  # Only the user's own classes form such hierarchies.
     classes = {
         member: context.classes.get(member.name, object)
         for member in union_members(type_)
         if isinstance(member, RecordType | EnumType)
     }
-    if type(cls) is ABCMeta and {*union_members(type_)} - {*classes, NONE}:
-        return None  # A builtin class may be registered with it.
+    builtin_members = {*union_members(type_)} - {*classes, NONE}
+    if type(cls) is ABCMeta and builtin_members:
+        return None  # After `cls.register(int)`, an `int` is an instance too, but not in `classes`.
     derived = {member: record for member, record in classes.items() if issubclass(record, cls)}
     # If no member derives from `cls`, only `cls` itself shows the kind of its hierarchy.
     hierarchy = derived.values() or [cls]
-    if classes and any(_is_undecorated_subclass(record) for record in hierarchy):
+    if classes and any(map(_is_undecorated_subclass, hierarchy)):
         return list[Type](derived)
-    return None
+    return None  # No undecorated subclass is involved, so the declared type will do.
 
 
 def _is_undecorated_subclass(cls: type) -> bool:
@@ -197,7 +211,7 @@ def is_property(cls: type, name: str) -> bool:
 
 def has_class_constant(cls: object, name: str, context: LoweringContext) -> TypeGuard[type]:
     """Return whether `cls.name` is plain data in a user's class.  Compiled code never writes it."""
-    if not _is_ordinary_class(cls) or name.startswith("__"):
+    if not _has_harmless_metaclass(cls) or name.startswith("__"):
         return False
     owner, value = find_member(name, cls.__mro__) or (object, None)
     is_local = context.loaded.local_module(owner.__module__) is not None
@@ -209,8 +223,10 @@ def is_plain_attribute(cls: type, name: str) -> bool:
     _, member = find_member(name, cls.__mro__) or (None, None)
     if name.startswith("__"):  # mangled
         return False
-    if isinstance(member, MemberDescriptorType) or not cls.__dictoffset__:
-        return isinstance(member, MemberDescriptorType)
+    if isinstance(member, MemberDescriptorType):  # one of `__slots__`
+        return True
+    if not cls.__dictoffset__:  # Its instances have no `__dict__`.
+        return False
     return not any(hasattr(type(member), hook) for hook in ("__get__", "__set__"))
 
 

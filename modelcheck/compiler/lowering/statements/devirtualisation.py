@@ -15,8 +15,10 @@ that holds such a display is replaced by the display, which turns its lookups in
 
 Invariant: the chain calls the method that CPython would select, on the same receiver.  It evaluates
 the key once for each test, and the receiver only at the call, so neither may change in between.
-Each `_expect` states such a precondition.  If one fails, the caller reports the statement's
+Each `_refuse_unless` states such a precondition.  If one fails, the caller reports the statement's
 original error, so it is always safe to refuse.
+
+The rewrite is on the AST.  `lower_expr` serves to inspect an operand, and emits no statement.
 
 Tests: `tests/differential/constructs/test_function_forms.py`.
 """
@@ -25,7 +27,6 @@ from __future__ import annotations
 
 import ast
 from copy import deepcopy
-from dataclasses import replace
 from inspect import getattr_static, isfunction
 from itertools import filterfalse, product
 from typing import Final, NamedTuple, cast
@@ -84,7 +85,8 @@ def lower_dispatch(first: ast.stmt, rest: list[ast.stmt], scope: Scope) -> Block
     match first:
         case ast.Assign([ast.Name(name)], value) if type(value) is ast.Dict or _as_selection(value):
             # The local disappears, so nothing else may assign it.
-            _expect(name not in scope.locals and [*bound_names(scope.nodes())].count(name) <= 1)
+            is_bound_once = [*bound_names(scope.nodes())].count(name) <= 1
+            _refuse_unless(is_bound_once and name not in scope.locals)
         case _:
             return dispatch.lower_block([*_hoist_selection(first, scope), *rest], scope)
 
@@ -92,15 +94,15 @@ def lower_dispatch(first: ast.stmt, rest: list[ast.stmt], scope: Scope) -> Block
     end = max((index + 1 for index, node in enumerate(rest) if name in all_names(node)), default=0)
     users, after = rest[:end], rest[end:]
     user_nodes = walk(*users)
-    _expect(users and set(all_names(value)).isdisjoint(bound_names(user_nodes)))
+    _refuse_unless(users)
+    rebound_operands = set(all_names(value)).intersection(bound_names(user_nodes))
+    _refuse_unless(not rebound_operands)
 
     presumptions: list[Stmt] = []
     if selection := _as_selection(value):
         cases, presumptions = _cases(selection, scope)
         methods = [case.method for case in cases]
-        chain = _substituted(users, name, cases[-1].method)
-        for test, method in reversed(cases[:-1]):
-            chain = list[ast.stmt]([ast.If(test, _substituted(users, name, method), chain)])
+        chain = _if_chain(cases, users, name)
     else:
         table = cast("ast.Dict", value)
         _check_table(table, scope)
@@ -110,6 +112,8 @@ def lower_dispatch(first: ast.stmt, rest: list[ast.stmt], scope: Scope) -> Block
     # A receiver that is a plain name stays the same, since no user binds it.
     bound_methods = of_type(methods, ast.Attribute)
     receivers = [method.value for method in bound_methods if type(method.value) is not ast.Name]
+    if receivers:
+        _check_single_call(user_nodes)
     if receivers and _may_write_before_call(user_nodes):
         body, falls_through = _lower_with_stable_receivers(chain, receivers, user_nodes, scope)
         if falls_through:
@@ -120,20 +124,35 @@ def lower_dispatch(first: ast.stmt, rest: list[ast.stmt], scope: Scope) -> Block
     return (*presumptions, *body), falls_through
 
 
+def _if_chain(cases: list[_Case], users: list[ast.stmt], name: str) -> list[ast.stmt]:
+    """Build a branch for each case: a copy of `users` with its method for the local `name`."""
+    *tested, last = cases
+    chain = _substituted(users, name, last.method)
+    for case in reversed(tested):
+        body = _substituted(users, name, case.method)
+        chain = list[ast.stmt]([ast.If(case.test, body, orelse=chain)])
+    return chain
+
+
 def _hoist_selection(statement: ast.stmt, scope: Scope) -> list[ast.stmt]:
     """Rewrite `getattr(self, name)(m)` to `callee = getattr(self, name); callee(m)`."""
     for node in of_type(walk(statement), ast.Call):
         if selection := _as_selection(node.func):
             _cases(selection, scope)  # Refuse now, while the original error can be reported.
             hoisted = hoist(statement, node.func, scope) or []
-            _expect(hoisted)
+            _refuse_unless(hoisted)
             return hoisted
     raise LoweringError(None)
 
 
+def _check_single_call(user_nodes: list[ast.AST]) -> None:
+    """Refuse a second statement or call, which might replace the receiver first."""
+    _refuse_unless(len(of_type(user_nodes, ast.stmt)) == 1)
+    _refuse_unless(len(of_type(user_nodes, ast.Call)) == 1)
+
+
 def _may_write_before_call(user_nodes: list[ast.AST]) -> bool:
-    """Return whether a write may precede the call.  Refuse all but one statement with one call."""
-    _expect(len(of_type(user_nodes, ast.stmt)) == len(of_type(user_nodes, ast.Call)) == 1)
+    """Return whether a write may precede the only call of a statement."""
     # Of the comprehensions, only that of a list may have a call with an effect.
     return bool(of_type(user_nodes, ast.ListComp)) or _has_call_among_targets(user_nodes)
 
@@ -151,7 +170,8 @@ def _lower_with_stable_receivers(
     """Lower `chain`, but refuse if it may replace a receiver before a call reads that again.
 
     In `[handler(m) for m in ms]`, a method of `self.node` may assign `self.node.term`, but not
-    `self.node` itself: CPython would go on calling the old object.
+    `self.node` itself: CPython would go on calling the old object.  See
+    `test_a_selected_method_is_not_compiled_if_its_receiver_may_be_replaced_first`.
     """
     objects = filterfalse(scope.resolve_instance, receivers)  # A component is never replaced.
     values = [dispatch.lower_expr(receiver, scope) for receiver in objects]
@@ -163,8 +183,8 @@ def _lower_with_stable_receivers(
     callee_bodies = (callee.body for callee in callees_in(walk_with_callees(*earlier)))
     statements = sum(callee_bodies, earlier)
     for write, receiver in product(writes(statements), values):
-        _expect(is_trivial(receiver))  # Anything but a path may depend on any write.
-        _expect(not _may_replace(write, receiver))
+        _refuse_unless(is_trivial(receiver))  # Anything but a path may depend on any write.
+        _refuse_unless(not _may_replace(write, receiver))
     return body, falls_through
 
 
@@ -179,7 +199,7 @@ def _may_replace(write: Assign, path: ex.Expr) -> bool:
     return isinstance(place, FieldPlace) and place.name in fields
 
 
-def _expect(condition: object) -> None:
+def _refuse_unless(condition: object) -> None:
     """Give up on the rewrite, without a diagnostic, unless `condition` is true."""
     if not condition:
         raise LoweringError(None)
@@ -204,7 +224,7 @@ def _as_selection(node: ast.expr) -> _Selection | None:
 def _members(owner: ast.expr, scope: Scope) -> dict[str, bool]:
     """Map each attribute of a spec, component or record to whether it is a method.
 
-    Every dispatch comes here, so this also marks the statement as a new form (`new_forms.py`).
+    Refuse any other owner.
     """
     if instance := scope.resolve_instance(owner):
         cls, fields = instance.cls, [*instance.fields, *instance.components, *instance.arguments]
@@ -213,25 +233,29 @@ def _members(owner: ast.expr, scope: Scope) -> dict[str, bool]:
         if not (type(value.type) is RecordType and value.type.name in classes and is_total(value)):
             raise LoweringError(None)
         cls, fields = classes[value.type.name], list(value.type.field_names)
+    # Every dispatch comes here.  Earlier releases ran it on CPython, so a mistake that compiling it
+    # reveals must be only a note (`new_forms.py`).  Recording that twice does no harm.
     scope.context.inference.note_new_form()
-    _expect(not hasattr(cls, "__getattr__"))  # With it, `dir` would not list every attribute.
+    _refuse_unless(not hasattr(cls, "__getattr__"))  # `dir` would not list every attribute.
     return {
         member: member not in fields and isfunction(getattr_static(cls, member))
         for member in (*dir(cls), *fields)
     }
 
 
-def _is_method(node: ast.expr, scope: Scope) -> bool:
-    return isinstance(node, ast.Attribute) and _members(node.value, scope).get(node.attr, False)
+def _check_method(node: ast.expr, scope: Scope) -> None:
+    """Refuse anything but a bound method, such as `self.on_ack`."""
+    _refuse_unless(isinstance(node, ast.Attribute) and _members(node.value, scope).get(node.attr))
 
 
 def _check_table(table: ast.Dict, scope: Scope) -> None:
     """Refuse a dict display unless it maps classes or constants to methods."""
-    _expect(table.keys and None not in table.keys)  # `**other` has the key `None`.
-    _expect(all(_is_method(value, scope) for value in table.values))
+    _refuse_unless(table.keys and None not in table.keys)  # `**other` has the key `None`.
+    for value in table.values:
+        _check_method(value, scope)
     for key in filter(None, table.keys):
         if not isinstance(lookup_qualified(key, scope), type):
-            _expect(isinstance(dispatch.lower_expr(key, scope), ex.Literal | ex.Constant))
+            _refuse_unless(isinstance(dispatch.lower_expr(key, scope), ex.Literal | ex.Constant))
 
 
 def _cases(selection: _Selection, scope: Scope) -> tuple[list[_Case], list[Stmt]]:
@@ -242,8 +266,10 @@ def _cases(selection: _Selection, scope: Scope) -> tuple[list[_Case], list[Stmt]
     """
     presumptions: list[Stmt] = []
     owner, key, default = selection
-    _expect(lookup_qualified(located(ast.Name("getattr"), key), scope) is getattr)  # not shadowed
-    _expect(default is _ABSENT or is_none(default) or _is_method(default, scope))
+    is_builtin_getattr = lookup_qualified(located(ast.Name("getattr"), key), scope) is getattr
+    _refuse_unless(is_builtin_getattr)
+    if default is not _ABSENT and not is_none(default):
+        _check_method(default, scope)
     if isinstance(owner, ast.Dict):
         _check_table(owner, scope)
     for call in of_type(walk(key), ast.Call):
@@ -253,7 +279,8 @@ def _cases(selection: _Selection, scope: Scope) -> tuple[list[_Case], list[Stmt]
         entries = [*zip(filter(None, owner.keys), owner.values, strict=True)][::-1]
     else:
         key, entries, presumptions = _named_methods(owner, key, scope)
-    _expect(not may_choose(dispatch.lower_expr(key, scope)))
+    # Each test evaluates the key again, so it must have no `oneof`.
+    _refuse_unless(not may_choose(dispatch.lower_expr(key, scope)))
     cases = [_Case(ast.Compare(key, [ast.Eq()], [value]), method) for value, method in entries]
     return [*cases, _Case(key, default)], presumptions
 
@@ -267,7 +294,8 @@ def _cases_by_class(selection: _Selection, type_call: ast.Call, scope: Scope) ->
         if not isinstance(member, RecordType) or member.name not in scope.context.classes:
             raise LoweringError(None)
         classes.append(scope.context.classes[member.name])
-    _expect(classes and is_total(value))
+    _refuse_unless(classes)
+    _refuse_unless(is_total(value))  # It must not raise: a chain of one case never evaluates it.
     cases: list[_Case] = []
     # `isinstance` is also true of a subclass, so each class must come before its bases.
     for cls in sorted(classes, key=lambda cls: -len(cls.__mro__)):
@@ -284,7 +312,7 @@ def _method_for_class(
     """Evaluate a selection at compile time, given that `type_call` returns `cls`."""
     owner, key, default = selection
     if isinstance(owner, ast.Dict):
-        _expect(key is type_call)
+        _refuse_unless(key is type_call)  # The whole key is `type(subject)`.
         classes = (lookup_qualified(written, scope) for written in filter(None, owner.keys))
         return dict(zip(classes, owner.values, strict=True)).get(cls, default)
     # With a literal for `type(subject).__name__`, lowering must fold the key to a string.
@@ -298,7 +326,7 @@ def _method_for_class(
     name = getattr(folded, "value", None)
     is_method = _members(owner, scope)
     # A missing attribute selects the default.  One that exists but is no method is refused.
-    _expect(isinstance(name, str) and is_method.get(name, True))
+    _refuse_unless(isinstance(name, str) and is_method.get(name, True))
     return ast.Attribute(owner, str(name), ast.Load()) if name in is_method else default
 
 
@@ -325,7 +353,7 @@ def _named_methods(owner: ast.expr, key: ast.expr, scope: Scope) -> _NamedMethod
         case _:
             prefix = ""
     tag, is_method = dispatch.lower_expr(key, scope), _members(owner, scope)
-    _expect(isinstance(tag.type, StrType))
+    _refuse_unless(isinstance(tag.type, StrType))
     if tabulation.infer_type(tag, scope) == STR:
         trees = (file.tree for file in scope.context.loaded.local_modules())
         values = [node.value for node in of_type(walk(*trees), ast.Constant)]
@@ -333,24 +361,25 @@ def _named_methods(owner: ast.expr, key: ast.expr, scope: Scope) -> _NamedMethod
         values = tabulation.possible_values(tag, scope) or ()
     tags = {name.removeprefix(prefix) for name in is_method if name.startswith(prefix)}
     likely = sorted(name for name in tags if name in values and is_method[prefix + name])
-    _expect(likely)
+    _refuse_unless(likely)
     presumptions: list[Stmt] = []
     if others := sorted(tags.difference(likely)):  # For one of these, CPython takes over.
-        # Despite its name, `presumed_integers` is the switch for all guesses.  It is empty or
-        # `None` when the compiler may make none.
-        may_presume = bool(scope.context.loaded.presumed_integers)
-        _expect(may_presume)
-        scope.context.inference.is_speculative = True
-        check = builders.presumed(ex.Not(dict_records.is_among(tag, others), span=tag.span))
-        # `check` is a lookup that is true or else fails, and `is_presumed` makes that failure a
-        # wrong guess instead of an error of the spec.  The `If` only evaluates it: `Fail` never
-        # runs.
-        presumptions.append(If(replace(check, is_presumed=True), (), (Fail(""),), span=tag.span))
+        presumptions.append(_presume_not_among(tag, others, scope))
     entries: list[tuple[ast.expr, ast.expr]] = [
         (ast.Constant(suffix), ast.Attribute(owner, prefix + suffix, ast.Load()))
         for suffix in likely
     ]
     return _NamedMethods(key, entries, presumptions)
+
+
+def _presume_not_among(tag: ex.Expr, values: list[str], scope: Scope) -> Stmt:
+    """Build a check of the guess `tag not in values`.  Refuse if the compiler may not guess."""
+    _refuse_unless(scope.context.loaded.allows_presumptions)
+    scope.context.inference.is_speculative = True
+    guess = ex.Not(dict_records.is_among(tag, values), span=tag.span)
+    # The IR has no expression statement, so an `If` evaluates the check, which is never false.
+    unreachable = (Fail(""),)
+    return If(builders.true_or_recompile(guess), then=(), otherwise=unreachable, span=tag.span)
 
 
 def _substituted(block: list[ast.stmt], name: str, function: ast.expr) -> list[ast.stmt]:
