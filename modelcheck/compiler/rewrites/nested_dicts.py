@@ -389,9 +389,8 @@ def _with_ordered_arguments(call: ex.Call) -> ex.Call:
         if not isinstance(parameter.type.element, ty.TupleType)
         if parameter.name not in block_effects(callee.body).locals
     }
-    if not views or any(
-        map(fallible_loops, walk(*callee.body))
-    ):  # see `DictLister._fallible_search`
+    # A loop that may stop before an error stays unordered: see `DictLister._fallible_search`.
+    if not views or any(map(fallible_loops, walk(*callee.body))):
         return call
 
     def visit(node: Node) -> Node:
