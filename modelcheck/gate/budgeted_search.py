@@ -10,17 +10,21 @@ tier, `mc gate --write` finds the violation within 1,000 states, tries 16,000 to
 model ends, gives up, and records `violated = {small = 3}`. Later runs of the gate find exactly that
 within 1,000 states, and stop there.
 
-Two invariants make this safe:
+Giving up never yields `holds`: it needs a violation, or a manifest whose violations are missing.
 
-- A search is given up only if it has found a violation or has missed the recorded ones, so `holds`
-  still needs an exhaustive search.
-- The gate reproduces what `--write` recorded. Budgets count states in breadth-first order, which
-  depends on neither the workers nor the load. Without recorded counts, every budget is
-  `_FIRST_BUDGET` times a power of `_GROWTH`. `--write` skips the small ones and the gate does not,
-  so the gate finds the recorded violations no later than `--write` did, and no others. Users'
-  manifests therefore depend on the constants below.
+`--write` and the gate run the same code, and differ only in the job's expectation:
 
-Tests: `tests/cli/gate/test_unfinished_searches.py`.
+    expectation            budgets                         gives up on a violation
+    has counts             from 4 times that count         at once: the count cannot match
+    partial (gate only)    1,000, 4,000, 16,000, ...       as below, or if matched or contradicted
+    neither                1,000, then the large ones      once the search is large
+
+Budgets count states in breadth-first order, whatever the workers or the load. The second row tries
+every budget of the third, so the gate finds just what `--write` recorded. Users' manifests
+therefore depend on the constants below.
+
+Tests: `tests/cli/gate/test_unfinished_searches.py`, where
+`test_an_infinite_failing_spec_is_recorded_by_its_violations` takes one spec through all three rows.
 """
 
 from __future__ import annotations
@@ -55,7 +59,7 @@ class BudgetedSearch(NamedTuple):
 
     options: Options
     result: Result
-    is_partial: bool = False
+    was_given_up: bool = False
 
 
 def search_with_budgets(
@@ -69,40 +73,60 @@ def search_with_budgets(
     `options` must have `keep_going`.  `search` starts afresh at each call, and itself deducts the
     time of earlier attempts.  The caller reuses the returned options for its search with symmetry.
     """
-    # This is the manifest's `distinctStates`, or 0 if it has none.  `None` forbids giving up, as
-    # for a variant that must be shown to violate nothing but its declared claims.
-    if job.recorded_states is None:
+    if not job.may_give_up:  # As for a variant that must violate nothing but its declared claims.
         return BudgetedSearch(options, search(options))
+    is_compiled = not loaded.reasons
     policy = _Policy(
         expected=job.expected.with_full_names(loaded.module.claim_names().resolve),
+        is_variant=job.is_variant,
         has_recorded_counts=job.recorded_states > 0,
         has_temporal_claims=loaded.module.has_temporal_claims(None),
-        large_states=_PYTHON_TIER_STATES if loaded.reasons else _COMPILED_STATES,
+        large_states=_COMPILED_STATES if is_compiled else _PYTHON_TIER_STATES,
     )
     budget = max(_FIRST_BUDGET, _GROWTH * job.recorded_states)
     seeks_first_violation = False
     while options.limits.states is None or budget <= options.limits.states:
-        if seeks_first_violation:
-            attempt, planned_stop = replace(options, keep_going=False), Reason.STOPPED
-        else:
-            limits = replace(options.limits, states=budget)
-            attempt, planned_stop = replace(options, limits=limits), Reason.STATES
-        result = search(attempt)
-        # `stopped` says why the search for states ended.  `cutoff` also covers later phases, but
-        # gives only the first reason, so a limit in a liveness check or a replay is tested apart.
-        is_limited = result.liveness_cutoff in RESOURCE_LIMITS or bool(result.unconfirmed)
-        if result.cutoff is not planned_stop or is_limited:
-            return BudgetedSearch(attempt, result)  # A larger budget would not help.
-        states = result.statistics.distinct
-        if result.stopped is not planned_stop or states < budget:
-            break  # The model is finite: the budget cut only a further search for some claim.
+        attempt = _plan_attempt(options, budget, seeks_first_violation=seeks_first_violation)
+        result = search(attempt.options)
+        if attempt.is_final(result):
+            return BudgetedSearch(attempt.options, result)
+        if attempt.has_seen_all_states(result):
+            break  # The model is finite, so it needs no budget.
         if policy.can_give_up(result):
-            return BudgetedSearch(attempt, result, is_partial=True)
+            return BudgetedSearch(attempt.options, result, was_given_up=True)
         # Two such attempts never follow each other, so the budget keeps growing.
-        seeks_first_violation = attempt.keep_going and not policy.needs_budget(result)
+        seeks_first_violation = attempt.options.keep_going and not policy.needs_budget(result)
         if not seeks_first_violation:
-            budget = policy.next_budget(budget, states)
+            budget = policy.next_budget(budget, result.statistics.distinct)
     return BudgetedSearch(options, search(options))
+
+
+class _Attempt(NamedTuple):
+    """One search, which is meant to end early for the reason `planned_stop`."""
+
+    options: Options
+    budget: int
+    planned_stop: Reason
+
+    def is_final(self, result: Result) -> bool:
+        """Return whether the check finished, or hit a limit that no larger budget would lift."""
+        # `cutoff` is only the first limit that any phase hit, so it can mask the other two.
+        has_ended_otherwise = result.cutoff is not self.planned_stop
+        is_liveness_limited = result.liveness_cutoff in RESOURCE_LIMITS
+        has_unreplayed_violation = bool(result.unconfirmed)
+        return has_ended_otherwise or is_liveness_limited or has_unreplayed_violation
+
+    def has_seen_all_states(self, result: Result) -> bool:
+        """Return whether the planned stop cut only a further search for some claim."""
+        was_main_search_cut = result.stopped is self.planned_stop
+        return not was_main_search_cut or result.statistics.distinct < self.budget
+
+
+def _plan_attempt(options: Options, budget: int, *, seeks_first_violation: bool) -> _Attempt:
+    if seeks_first_violation:
+        return _Attempt(replace(options, keep_going=False), budget, planned_stop=Reason.STOPPED)
+    limits = replace(options.limits, states=budget)
+    return _Attempt(replace(options, limits=limits), budget, planned_stop=Reason.STATES)
 
 
 class _Policy(NamedTuple):
@@ -110,6 +134,8 @@ class _Policy(NamedTuple):
 
     expected: Expectation
     """The entry of the manifest.  It `is_partial` if it records only `violated`."""
+    is_variant: bool
+    """Whether the class is deliberately broken, and must violate each of `expected.violated`."""
     has_recorded_counts: bool
     has_temporal_claims: bool
     large_states: int
@@ -151,12 +177,12 @@ class _Policy(NamedTuple):
         """
         expected, lengths = self.expected, violation_lengths(result)
         has_unexpected = bool(unexpected_violations(expected, result))
-        if expected.is_partial and (has_unexpected or lengths == dict(expected.violated)):
+        is_matched = lengths == dict(expected.violated)
+        if expected.is_partial and (is_matched or has_unexpected):
             return True
         if not self._is_large(result):
             return False
-        is_variant = expected.holds is None
-        if has_unexpected or not is_variant:
+        if has_unexpected or not self.is_variant:
             return True
         # A variant goes on until it has broken each claim, or is past the recorded length.
         return all(

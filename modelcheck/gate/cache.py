@@ -328,7 +328,8 @@ def _job_cache_key(job: Job, *, as_declared: bool) -> str | None:
         parts.append(repr(replace(expected, spans={}, exempt=frozenset())))
         parts.append(repr(sorted(expected.exempt)))
     else:
-        parts.append(str(job.recorded_states))  # It determines where a search is given up.
+        # These determine where a search is given up.
+        parts += map(str, (job.may_give_up, job.recorded_states))
     return cache_key(("verdict", *_environment_key(), job.source_hash, *parts))
 
 

@@ -23,8 +23,8 @@ HUNT_MODEL: Final = "hunt"
 class Job:
     """One check for the gate to run: a spec or variant, parameter values and the expected result.
 
-    `diagnostics` holds the mismatches detected during collection. `claims` is the manifest's claim
-    digest, and `source_hash` the hash of the sources, or `None` if the spec is not hermetic.
+    `diagnostics` holds the mismatches detected during collection. `claim_digest` is the manifest's,
+    and `source_hash` is the hash of the sources, or `None` if the spec is not hermetic.
     """
 
     path: Path
@@ -32,7 +32,7 @@ class Job:
     model: str
     parameters: RawParameters
     expected: Expectation
-    claims: str | None = None
+    claim_digest: str | None = None
     diagnostics: tuple[Diagnostic, ...] = ()
     source_hash: str | None = None
     is_slow: bool = False
@@ -40,8 +40,10 @@ class Job:
     cross_check: int | None = None
     hunt_seed: int | None = None
     """Set if the job is a hunt, whose `model` is `HUNT_MODEL`."""
-    recorded_states: int | None = None
-    """The manifest's `distinctStates`, or else 0; `None` if the search may never be given up."""
+    recorded_states: int = 0
+    """The manifest's `distinctStates`, if it has any and the job `may_give_up`."""
+    may_give_up: bool = False
+    """Whether `search_with_budgets` may leave the search unfinished."""
 
     @property
     def is_variant(self) -> bool:

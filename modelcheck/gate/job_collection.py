@@ -147,22 +147,22 @@ def _collect_spec_jobs(path: Path, *, slow: bool) -> Iterator[_Step]:
             yield SkippedModel(f"{path}::{main.name}", model.name)
             continue
         job = model_job(path, model, source_hash, main, model.expected)
-        yield replace(job, claims=manifest.claims, diagnostics=changed)
+        yield replace(job, claim_digest=manifest.claims, diagnostics=changed)
         changed = ()  # report this for the first model only
         for name, expected in model.siblings:
             job = model_job(path, model, source_hash, siblings[name], expected)
-            yield replace(job, claims=manifest.claims)
+            yield replace(job, claim_digest=manifest.claims)
         for name, expected in _variant_expectations(model, manifest, variants):
             job = model_job(path, model, source_hash, variants[name], expected)
             if expected.is_brief:  # That it violates nothing but its `breaks` needs every state.
-                job = replace(job, recorded_states=None)
-            yield replace(job, claims=manifest.claims)
+                job = replace(job, recorded_states=0, may_give_up=False)
+            yield replace(job, claim_digest=manifest.claims)
     for hunt in manifest.hunts:
         if hunt.time is TimeClass.SLOW and not slow:
             yield SkippedModel(f"{path}::{hunt.name}", HUNT_MODEL)
         else:
             job = hunt_job(path, hunt, source_hash, variants[hunt.name])
-            yield replace(job, claims=manifest.claims)
+            yield replace(job, claim_digest=manifest.claims)
 
 
 def hunt_job(path: Path, hunt: HuntedVariant, source_hash: str | None, variant: SpecClass) -> Job:
@@ -181,7 +181,7 @@ def model_job(
     job = Job(path, spec.name, model.name, parameters, expected, source_hash=source_hash)
     listed = dict(model.variants).get(spec.name)
     if not model.resources.is_sharded:
-        job = replace(job, recorded_states=(listed or expected).distinct or 0)
+        job = replace(job, recorded_states=(listed or expected).distinct or 0, may_give_up=True)
     return replace(job, is_slow=model.time is TimeClass.SLOW, resources=model.resources)
 
 
@@ -364,7 +364,7 @@ def _manifest_warnings(
     def lacks_untested(job: Job) -> bool:
         return job.expected.untested is None and not (job.is_variant or job.expected.is_partial)
 
-    if where := manifests_with(lambda job: job.claims is None):
+    if where := manifests_with(lambda job: job.claim_digest is None):
         yield (
             "to detect weakened claims, set "
             f'`claims = ""` at the top of {where}; the gate then prints the digest'

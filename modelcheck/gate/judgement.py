@@ -10,30 +10,19 @@
 Stage 1 may relax counts and lists of vacuous claims, but never `holds` or `violated`: otherwise the
 gate could pass a broken spec.
 
-A check can be incomplete in several ways. A row is *recordable* if `mc gate --write` may put its
-result in the manifest. Only such rows are cached, and the gate reuses only those that passed, so a
-failure for lack of z3 does not last. A pass that lacks a check must not be cached.
-
-    what happened                shown by             row                  recordable    cached
-    a limit stopped a search     `stop_reason`        inconclusive         no            no
-    constraints pruned states    `Reason.CONSTRAINT`  inconclusive (1)     yes           yes
-    a limit cut vacuity checks   `vacuity_cutoff`     inconclusive (2)     no (2)        no
-    a large search was given up  `was_given_up`       by its violations    these only    yes
-    a limit stopped a proof      `ProofCheck.cutoff`  inconclusive         yes           no
-
-(1) Unless the spec or the manifest accepts them. (2) Only if the manifest lists vacuous claims.
-`comparison.incomplete_reason` applies these two exceptions.
+The stages end in one `_Verdict`, whose fields say whether the row is inconclusive, whether
+`mc gate --write` may record it, and whether it may be cached.
 
 For example, a manifest has `distinctStates = 20`, `orbits = 6` and `proved = ["safe"]`, and the
 native engine is unavailable. Stage 1 drops `orbits` with a note, stage 2 finds the 20 states, and
 stage 3 proves `safe`. The row passes, but is not cached.
 
 A *job* is one model of a spec, or of a *variant* (a deliberately broken subclass), with its entry
-in the manifest. A *brief* entry lists claims but no counts. The keys `untested` and `vacuous` list
-claims that hold vacuously; the second is for liveness claims only. A spec that is not compiled runs
-on the *Python tier*: its `loaded.reasons` say why, and `module.has_bodies` is false.
+in the manifest. A spec that is not compiled runs on the *Python tier*: its `loaded.reasons` say
+why, and `module.has_bodies` is false.
 
-Tests: `tests/cli/gate/test_gate.py`, and `tests/cli/gate/test_weakened_checks.py`.
+Tests: `test_gate.py`, `test_weakened_checks.py` and `test_unfinished_searches.py`, all in
+`tests/cli/gate/`.
 """
 
 from __future__ import annotations
@@ -88,7 +77,11 @@ class Judgement(NamedTuple):
 
     row: GateRow
     is_cacheable: bool
-    """False if this machine or a limit prevented a check that a later run may be able to make."""
+    """False if this machine or a limit prevented a check that a later run may be able to make.
+
+    `test_vacuity_that_was_cut_short_is_not_written_compared_or_cached` checks one such case.  A
+    failure for lack of z3 may be cached, since the gate reuses only rows that passed.
+    """
 
 
 class _Comparable(NamedTuple):
@@ -103,15 +96,19 @@ class _Verdict(NamedTuple):
     """Why a job fails or is undecided.  It passes if it has neither kind of reason."""
 
     diagnostics: tuple[Diagnostic, ...]
-    stopped: Reason | None
+    inconclusive_reason: Reason | None
+    """What left a required check unfinished.  Giving up is no such reason."""
+    is_recordable: bool
+    """Whether `--write` may put the searches in the manifest.  Stage 3 does not change this."""
+    is_cacheable: bool
+    """False if a limit cut the vacuity checks or a proof, even if the row passes."""
     violations: Outcome | None = None
     """The counterexamples that the manifest does not expect."""
     notes: tuple[str, ...] = ()
-    is_cacheable: bool = True
 
     @property
     def exit_code(self) -> ExitCode:
-        if self.stopped is not None:
+        if self.inconclusive_reason is not None:
             return ExitCode.INCONCLUSIVE
         # Despite its name, `UNREACHED` is also the code for any mismatch with a manifest.
         return ExitCode.UNREACHED if self.diagnostics else ExitCode.HOLDS
@@ -125,7 +122,7 @@ def judge(job: Job, searches: Searches, limits: Limits, workers: int | None) -> 
     return _Judge(job, searches, limits, workers).run()
 
 
-def has_orbits(job: Job, module: Module) -> bool:
+def needs_orbits(job: Job, module: Module) -> bool:
     """Return whether the job calls for a second search, with symmetry reduction."""
     if job.expected.is_partial:  # The entry records only violations.
         return False
@@ -141,21 +138,18 @@ class _Judge:
         self._searches = searches
         self._spec, self._outcome = searches.spec, searches.outcome
         self._actual = comparison.ActualResult(
-            job.spec,
-            self._outcome.module,
-            self._outcome.result,
-            searches.orbits,
-            job.command_for(self._outcome.result),
-            searches.was_given_up,
+            spec=job.spec,
+            module=self._outcome.module,
+            unreduced=self._outcome.result,
+            orbits=searches.orbits,
+            command=job.command_for(self._outcome.result),
+            was_given_up=searches.was_given_up,
         )
 
     def run(self) -> Judgement:
         comparable = self._comparable_expectation()
         expected = comparable.expected
         verdict = self._compare(expected)
-        # `--write` can record a finished search, even if a later stage is inconclusive.  A search
-        # that only the spec's state constraints have pruned counts as finished.
-        is_recordable = verdict.stopped in {None, Reason.CONSTRAINT}
         if not verdict.diagnostics:
             verdict = self._check_requirements(expected, verdict)
         notes = (
@@ -166,10 +160,8 @@ class _Judge:
             *comparison.vacuity_notes(expected, self._outcome),
             *comparison.recovery_notes(expected, self._outcome),
         )
-        is_cacheable = (
-            self._actual.vacuity_cutoff is None and comparable.is_cacheable and verdict.is_cacheable
-        )
-        return Judgement(self._row(verdict, notes, is_recordable=is_recordable), is_cacheable)
+        is_cacheable = comparable.is_cacheable and verdict.is_cacheable
+        return Judgement(self._row(verdict, notes), is_cacheable)
 
     def _comparable_expectation(self) -> _Comparable:
         """Return the manifest's expectation, without what this run cannot be held to."""
@@ -191,7 +183,7 @@ class _Judge:
         A release may compile a spec whose manifest was written on the Python tier, and then count
         its states differently.  `allow_for_python_tier` confirms that by a search on the tier.
         """
-        has_claim_digest = self._job.claims is not None
+        has_claim_digest = self._job.claim_digest is not None
         is_edited = bool(self._job.diagnostics)  # They include a mismatch of that digest.
         # Without a digest, only a spec that an older release is known not to compile is excused.
         return (has_claim_digest or self._spec.loaded.is_newly_compiled) and not is_edited
@@ -200,13 +192,13 @@ class _Judge:
         """Compare `orbits` only if both the run and the manifest have it; else add a note."""
         job, actual = self._job, self._actual
         if actual.orbits is not None:
-            if expected.orbits is None and not expected.is_brief:
+            if expected.orbits is None and not expected.is_brief:  # A brief entry has no counts.
                 note = f"the manifest of `{job.spec}` has no `orbits`; `mc gate --write` adds them"
                 return _Comparable(expected, (note,))
             return _Comparable(expected)
-        # In these cases `gate/runner.py` skips the search with symmetry on any machine.
+        # In these cases no machine would have searched with symmetry, so nothing is missing.
         has_ended_early = actual.was_given_up or actual.unreduced.cutoff is Reason.INTERRUPTED
-        if has_ended_early or not has_orbits(job, actual.module):
+        if has_ended_early or not needs_orbits(job, actual.module):
             return _Comparable(expected)
         # A machine with the native engine must not find this row in the cache.
         return _Comparable(replace(expected, orbits=None), (_NO_ORBITS,), is_cacheable=False)
@@ -215,38 +207,50 @@ class _Judge:
         """Return the verdict on the searches alone."""
         job, actual = self._job, self._actual
         mismatches = comparison.find_mismatches(expected, actual)
-        stopped = comparison.incomplete_reason(expected, actual)
+        # This is the limit or state constraint that stopped a search, unless the spec or manifest
+        # accepts the constraint.  Unfinished vacuity checks count if the manifest lists vacuity.
+        reason = comparison.incomplete_reason(expected, actual)
         notes: tuple[str, ...] = ()
-        if actual.stop_reason is not None and stopped is None:  # The manifest has `within`.
+        has_accepted_constraints = actual.stop_reason is not None and reason is None
+        if has_accepted_constraints:
             within = quote_names(actual.constraint_names)
             notes = (f"of `{job.spec}`, only the states within {within} were explored",)
+        verdict = _Verdict(
+            diagnostics=(*job.diagnostics, *mismatches),
+            inconclusive_reason=reason,
+            is_recordable=reason in {None, Reason.CONSTRAINT},  # `--write` accepts constraints.
+            is_cacheable=actual.vacuity_cutoff is None,
+            notes=notes,
+        )
         violated = comparison.unexpected_violations(expected, actual.unreduced)
         if mismatches and violated:
-            # `GateRow.violation_findings` needs the diagnostics of the violations to come first.
-            violations = filter_outcome(self._outcome, violated)
-            return _Verdict((*mismatches, *job.diagnostics), stopped, violations, notes)
-        return _Verdict((*job.diagnostics, *mismatches), stopped, notes=notes)
+            # `GateRow.violation_findings` takes the first n diagnostics for those of n violations.
+            return verdict._replace(
+                diagnostics=(*mismatches, *job.diagnostics),
+                violations=filter_outcome(self._outcome, violated),
+            )
+        return verdict
 
     def _check_requirements(self, expected: Expectation, so_far: _Verdict) -> _Verdict:
         """Check the keys that ask for more than matching searches: `vacuityChecked`, `proved`."""
         obstacles = self._spec.loaded.reasons
         if expected.is_vacuity_checked and obstacles:
             error = _unchecked_vacuity_error(self._job, obstacles[0])
-            return _Verdict((error,), Reason.UNKNOWN, notes=so_far.notes)
+            return so_far._replace(diagnostics=(error,), inconclusive_reason=Reason.UNKNOWN)
         if not expected.proved:
             return so_far
         job = replace(self._job, expected=expected)
         proofs = check_proofs(job, self._spec, self._limits)
-        return _Verdict(
-            proofs.diagnostics,
-            stopped=so_far.stopped or proofs.cutoff,
+        return so_far._replace(
+            diagnostics=proofs.diagnostics,
+            inconclusive_reason=so_far.inconclusive_reason or proofs.cutoff,
             notes=so_far.notes + proofs.notes,
-            is_cacheable=proofs.cutoff is None,
+            is_cacheable=so_far.is_cacheable and proofs.cutoff is None,
         )
 
-    def _row(self, verdict: _Verdict, notes: tuple[str, ...], *, is_recordable: bool) -> GateRow:
+    def _row(self, verdict: _Verdict, notes: tuple[str, ...]) -> GateRow:
         job, actual = self._job, self._actual
-        if verdict.stopped is not None:
+        if verdict.inconclusive_reason is not None:
             result = None
         elif actual.was_given_up and not actual.unreduced.violated:
             result = "no violation found"
@@ -261,9 +265,9 @@ class _Judge:
             seconds=0.0,
             findings=verdict.diagnostics,
             exit_code=verdict.exit_code,
-            stopped=verdict.stopped,
+            stopped=verdict.inconclusive_reason,
             notes=notes,
-            found=_manifest_entries(actual, is_variant=job.is_variant) if is_recordable else None,
+            found=_manifest_entries(job, actual) if verdict.is_recordable else None,
             descriptions=tuple(_docstring_summaries(self._outcome)),
             lemmas=tuple(actual.module.lemma_names()),
             names=actual.module.claim_names(),
@@ -300,7 +304,10 @@ def _unchecked_vacuity_error(job: Job, obstacle: Diagnostic) -> IncompleteCheck:
 
 
 def _without_unchecked_vacuity(expected: Expectation, result: Result) -> Expectation:
-    """Drop the declared vacuity that was not found, since its check may not have run."""
+    """Drop the declared vacuity that was not found, since its check may not have run.
+
+    `untested` and `vacuous` both list claims that hold vacuously; the second is for liveness only.
+    """
     found = {*comparison.untested_names(result), *comparison.vacuous_names(result)}
     untested, vacuous = (
         None if names is None else tuple(name for name in names if name in found)
@@ -318,7 +325,7 @@ def _docstring_summaries(outcome: Outcome) -> Iterator[tuple[str, str]]:
             yield result.name, claim_docstring(outcome.module, result.name)
 
 
-def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> dict[str, TomlValue]:
+def _manifest_entries(job: Job, actual: comparison.ActualResult) -> dict[str, TomlValue]:
     """Return the manifest entries that describe `actual`, in the conventional key order."""
     result, figures = actual.unreduced, actual.unreduced.statistics
     if actual.was_given_up:
@@ -331,7 +338,7 @@ def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> d
     }
     if actual.orbits is not None:
         entries["orbits"] = actual.orbits.statistics.distinct
-    if not is_variant:
+    if not job.is_variant:
         entries["holds"] = [*comparison.holding_names(result)]
     coverage = result.refinement_coverage
     missed = (f"{mapping.name}.{action}" for mapping in coverage for action in mapping.missed)
@@ -346,7 +353,7 @@ def _manifest_entries(actual: comparison.ActualResult, *, is_variant: bool) -> d
     if actual.stop_reason is Reason.CONSTRAINT and not result.within:
         optional["within"] = list(actual.constraint_names)
     entries |= {key: value for key, value in optional.items() if value}
-    if not is_variant:
+    if not job.is_variant:
         # These lists are written even if empty, since the gate compares only those that are there.
         entries["untested"] = list(comparison.untested_names(result))
         if actual.module.has_temporal_claims(None):

@@ -28,7 +28,7 @@ from modelcheck.gate.budgeted_search import search_with_budgets
 from modelcheck.gate.cache import load_cached_row, store_cached_row
 from modelcheck.gate.job import GateRequest, Job, failed_row
 from modelcheck.gate.job_collection import collect_jobs, error_row, rejected_row
-from modelcheck.gate.judgement import Searches, has_orbits, judge
+from modelcheck.gate.judgement import Searches, judge, needs_orbits
 from modelcheck.gate.summary_pages import stale_pages
 from modelcheck.host.overrun import postpone_deadline
 from modelcheck.host.supervisor import (
@@ -272,13 +272,13 @@ def _search_with_and_without_symmetry(
 
     with run.searching():
         # The memo of liveness results needs both searches to have the same options.
-        options, unreduced, is_partial = search_with_budgets(job, spec.loaded, options, search)
-        is_last = is_partial or spec.loaded.reasons or unreduced.cutoff is Reason.INTERRUPTED
-        if not is_last and has_orbits(job, module) and native_unavailable_reason() is None:
+        options, unreduced, was_given_up = search_with_budgets(job, spec.loaded, options, search)
+        is_last = was_given_up or spec.loaded.reasons or unreduced.cutoff is Reason.INTERRUPTED
+        if not is_last and needs_orbits(job, module) and native_unavailable_reason() is None:
             postpone_deadline(context.limits.seconds or 0)
             orbits = search(options, uses_symmetry=True)
         _delete_finished_stores([unreduced] if orbits is None else [unreduced, orbits])
-    return Searches(spec, run.outcome(unreduced, hides_witnesses=True), orbits, is_partial)
+    return Searches(spec, run.outcome(unreduced, hides_witnesses=True), orbits, was_given_up)
 
 
 def run_jobs(jobs: list[Job], request: GateRequest, observer: GateObserver) -> list[GateRow]:

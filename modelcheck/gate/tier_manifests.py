@@ -13,11 +13,12 @@ For example, a spec adds two keys to a dict, in either order. The tier stored bo
 manifest has `distinctStates = 5`. Compiled code finds 4 states. The second search finds 5 again, so
 the expectation becomes 4, with a note that suggests `mc gate --write`.
 
-A spec is on the tier if it has `loaded.reasons`. It is *newly compiled* if release 0.3.0 is known
-not to compile it. An *accelerator* is native code that searches in the tier's place, for a spec
-that only its iteration orders keep there.
+Tests: `tests/cli/gate/test_newly_compiled.py`. These fail if too much is excused:
 
-Tests: `tests/cli/gate/test_newly_compiled.py`.
+    counts     `test_the_larger_counts_of_the_tier_pass_while_they_are_true`
+    vacuity    `test_vacuity_is_a_failure_if_the_states_or_the_claims_have_changed`
+               `test_a_short_manifest_fails_if_its_spec_was_always_compiled`
+               `test_a_written_manifest_fails_once_a_claim_is_vacuous`
 """
 
 from __future__ import annotations
@@ -41,7 +42,10 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import quote_names
 
 _MAX_TIER_STATES: Final = 1_000_000
-"""A larger search takes too long in Python, so it is repeated only with an accelerator."""
+"""A larger search takes too long in Python, so it is repeated only with an *accelerator*.
+
+That is native code that searches in the tier's place, and finds the tier's counts.
+"""
 
 
 def allow_for_python_tier(
@@ -53,29 +57,21 @@ def allow_for_python_tier(
 ) -> tuple[Expectation, list[str]]:
     """Return the expectation with the differences that the tier explains, and a note on each.
 
-    A manifest with `vacuityChecked`, `orbits` or `proved` was written for a compiled spec, and is
-    left alone.  One without them may have been too: releases up to 0.4.0 do not write the first.
     Requires: the digest of the claims matches, or there is none and the spec is newly compiled.
     """
     notes: list[str] = []
-    was_compiled = expected.is_vacuity_checked or expected.orbits is not None or expected.proved
-    if was_compiled:
+    if _has_key_of_compiled_spec(expected):
         return expected, notes
+    is_on_tier = bool(spec.loaded.reasons)  # These say why it is not compiled.
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
-        change = "needs fewer states" if spec.loaded.reasons else "compiles to other counts"
+        change = "needs fewer states" if is_on_tier else "compiles to other counts"
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
-    if spec.loaded.reasons:  # The spec is still on the tier, so it has no new vacuity checks.
+    if is_on_tier:  # It has gained no vacuity checks.
         return expected, notes
-    # Equal counts suggest that the vacuity is as old as the manifest.  A brief manifest, which
-    # lists only claims, has no counts to compare.
-    is_excused = expected.is_brief and spec.loaded.is_newly_compiled
     unrecorded = _unrecorded_vacuity(expected, actual)
-    if unrecorded and (is_excused or comparison.has_same_counts(expected, actual)):
-        if expected.untested is None:
-            expected = replace(expected, vacuous=(*(expected.vacuous or ()), *unrecorded))
-        else:  # This key may list both kinds.
-            expected = replace(expected, untested=(*expected.untested, *unrecorded))
+    if unrecorded and _seems_unedited(expected, spec, actual):
+        expected = _with_vacuity(expected, unrecorded)
         notes.append(
             f"in `{actual.spec}`, nothing exercises {quote_names(unrecorded)}, which only a "
             "compiled spec reveals; `mc gate --write` records that, and adds "
@@ -84,15 +80,45 @@ def allow_for_python_tier(
     return expected, notes
 
 
+def _has_key_of_compiled_spec(expected: Expectation) -> bool:
+    """Return whether the manifest has a key that is never written on the tier.
+
+    Their absence shows nothing, since older manifests lack `vacuityChecked` in any case.
+    """
+    return expected.is_vacuity_checked or expected.orbits is not None or bool(expected.proved)
+
+
+def _seems_unedited(
+    expected: Expectation, spec: PreparedSpec, actual: comparison.ActualResult
+) -> bool:
+    """Return whether unrecorded vacuity is likely to be as old as the manifest.
+
+    Equal counts suggest so.  A *brief* manifest has no counts, and is excused only if its spec is
+    *newly compiled*: release 0.3.0 is known not to compile it.
+    """
+    is_excused = expected.is_brief and spec.loaded.is_newly_compiled
+    return is_excused or comparison.has_same_counts(expected, actual)
+
+
+def _with_vacuity(expected: Expectation, names: list[str]) -> Expectation:
+    """Expect `names` to be vacuous, under a key that the manifest has."""
+    if expected.untested is None:
+        return replace(expected, vacuous=(*(expected.vacuous or ()), *names))
+    return replace(expected, untested=(*expected.untested, *names))  # It may list both kinds.
+
+
 def _unrecorded_vacuity(expected: Expectation, actual: comparison.ActualResult) -> list[str]:
     """Return the vacuous claims that a manifest omits if it was written on the Python tier."""
-    has_finals = bool(actual.module.claims_of_kind(ClaimKind.FINAL))
-    # The gate compares each kind of vacuity only if the manifest has its key.
+    # A list is `None` if its key is absent, and is then not compared.  An empty one is compared.
+    compares_liveness = expected.vacuous is not None
+    compares_others = expected.untested is not None
     compared = [
         entry
         for entry in actual.unreduced.untested
-        if (expected.vacuous if entry.is_vacuous_liveness else expected.untested) is not None
+        if (compares_liveness if entry.is_vacuous_liveness else compares_others)
     ]
+    # A claim may have several entries.  If the tier finds any of them, the manifest must list it.
+    has_finals = bool(actual.module.claims_of_kind(ClaimKind.FINAL))
     seen_by_tier = {
         entry.name for entry in compared if not entry.needs_compiled_spec(has_finals=has_finals)
     }
@@ -120,29 +146,39 @@ def _has_counts_of_tier(
     )
     if result.cutoff is not None or not may_explain:
         return False
-    engine = Engine.AUTO if recorded <= _MAX_TIER_STATES else Engine.NATIVE
+    try:
+        on_tier = _search_on_tier(spec, recorded, limits, workers)
+    except (SpecError, ConfigError):
+        return False
+    is_finished = on_tier.cutoff is None
+    agrees = comparison.violation_lengths(on_tier) == comparison.violation_lengths(result)
+    has_counts = _with_counts(expected, on_tier.statistics) == expected
+    return is_finished and agrees and has_counts
+
+
+def _search_on_tier(
+    spec: PreparedSpec, recorded_states: int, limits: Limits, workers: int | None
+) -> Result:
+    """Search as the tier would, with the whole time limit.  Raises: `SpecError`, `ConfigError`."""
+    engine = Engine.AUTO if recorded_states <= _MAX_TIER_STATES else Engine.NATIVE
     # `keeps_counts` turns off the optimisations that merge states of the tier.
     engines = EngineOptions(engine=engine, workers=workers, cross_check=0, keeps_counts=True)
     # One state more than recorded already shows that the counts are not the tier's.
-    options = Options(replace(limits, states=recorded + 1), keep_going=True)
-    postpone_deadline(limits.seconds or 0)  # This search has the whole time limit again.
-    try:
-        # `with_presumed_copies` searches again if the sharing of objects turns out to matter.
-        # A declaration caches its runtime, so each attempt needs a new one.
-        on_tier = with_presumed_copies(
-            lambda: search_and_cross_check(_declare_on_tier(spec), options, engines)
-        )
-    except (SpecError, ConfigError):
-        return False
-    agrees = comparison.violation_lengths(on_tier) == comparison.violation_lengths(result)
-    has_counts = _with_counts(expected, on_tier.statistics) == expected
-    return on_tier.cutoff is None and agrees and has_counts
+    options = Options(replace(limits, states=recorded_states + 1), keep_going=True)
+    # The supervisor would otherwise kill this job for overrunning the time of its first search.
+    postpone_deadline(limits.seconds or 0)
+    # `with_presumed_copies` searches again if the sharing of objects turns out to matter.
+    # A declaration caches its runtime, so each attempt needs a new one.
+    return with_presumed_copies(
+        lambda: search_and_cross_check(_declare_on_tier(spec), options, engines)
+    )
 
 
 def _declare_on_tier(spec: PreparedSpec) -> PreparedSpec:
     """Return `spec` as if the compiler had rejected it for depending on the order of a dict.
 
-    With that reason, an accelerator (`compiler/accelerator.py`) may still run the search.
+    A spec needs a reason to be on the tier, and this one still permits an accelerator.  The result
+    is a private copy, built as `compiler/tiers.py` builds a spec that really has that reason.
     """
     loaded = spec.loaded
     reason = OrderDependentList("a dict", span=loaded.module.span)

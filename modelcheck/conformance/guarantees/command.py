@@ -9,8 +9,7 @@ A line such as `INFO got 7` in `b.log`, with `--deliver 'got {message}'`, passes
     history.py       a `History`, with the verdict on each guarantee
 
 A *promise* is a guarantee that `--promises` names; only its violation fails the command.  A *kind*,
-or abstraction, is broadcast or consensus, and each kind in the log gets one `History`.  A file that
-`is_history` is something else: a record of calls and returns, as Jepsen writes.
+or abstraction, is broadcast or consensus, and each kind in the log gets one `History`.
 
 The files and the `Extractor`, which collects their events, change in three phases:
 
@@ -57,6 +56,7 @@ from modelcheck.conformance.guarantees.history import (
     judge_history,
 )
 from modelcheck.conformance.guarantees.maelstrom import expand_calls
+from modelcheck.conformance.guarantees.run import Parts
 from modelcheck.conformance.logs.files import list_inferences
 from modelcheck.conformance.logs.patterns import WHOLE_LINE, advise_patterns
 from modelcheck.conformance.request import ClassifyRequest
@@ -146,6 +146,9 @@ def classify_logs(request: ClassifyRequest) -> LogClassification:
 def _paused_gc(*, collects_young: bool) -> Generator[None]:
     """Pause the cyclic collector, which would scan millions of live events again and again.
 
+    The thresholds are global, but affect only speed and memory.  They are always restored: see
+    `test_the_collector_is_restored_after_an_error`.
+
     A mapping file may leave cycles behind for each line, as `ast.literal_eval` does.  They die
     young, so `collects_young` frees them at the cost of scanning each live object once.
     """
@@ -165,35 +168,32 @@ def _classify(request: ClassifyRequest, extractor: Extractor, start: float) -> L
     log = reader.read_files(request, settings=extractor.log, used_keys={*extractor.used_keys()})
     extractor.discarded = log.discarded
     result = classify_files(log.files, request, extractor)
-    # The extractor is part of a cycle, so the collector would scan its events when it resumes.
-    extractor.sequences.clear()
-    extractor.parts.clear()
+    extractor.free_events()
     return replace(result, skipped=log.skipped, seconds=time.monotonic() - start)
 
 
 def classify_files(
-    files: Sequence[LogFile],
-    given: ClassifyRequest,
-    extractor: Extractor,
+    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
 ) -> LogClassification:
     """Return the verdicts on files that were read, or that `testing.Recorder` built in memory.
 
     It consumes their entries, and enforces no limits.  Raises: `ConfigError`.
 
-    `extractor` must be a new `Extractor(given)`.  The requests derived from `given` differ from it
-    only in `promises`, `crashed` and `senders`.
+    `extractor` must be a new `Extractor(request)`.  It keeps the options as the user spelt them,
+    while the steps here refine `promises`, `crashed` and `senders` in the local `request`.
     """
     start = time.monotonic()
-    check_names("--allow", given.allow, "possible assumption", [*assumptions.ALLOWANCES])
-    unresolved = _prepare_entries(files, given, extractor)
-    evidence, unread = _extract_events(files, unresolved, extractor)
+    check_names("--allow", request.allow, "possible assumption", [*assumptions.ALLOWANCES])
+    request = _prepare_entries(files, request, extractor)
+    evidence, unread = _extract_events(files, request, extractor)
     kinds = sorted(extractor.parts)
-    promises.check_known(unresolved.promises, kinds)
-    named = _resolve_processes(files, extractor, unresolved) if kinds else unresolved
+    promises.check_known(request.promises, kinds)
+    if kinds:
+        request = _resolve_processes(files, request, extractor)
     # What an alias such as `exactly_once` means depends on who has crashed.
     broadcasts = extractor.sequences.get("broadcast", {})
-    aliases = promises.alias_meanings(named.promises, broadcasts, named.crashed)
-    request = replace(named, promises=promises.expand_aliases(named.promises, aliases))
+    aliases = promises.alias_meanings(request.promises, broadcasts, request.crashed)
+    request = replace(request, promises=promises.expand_aliases(request.promises, aliases))
     histories = tuple(judge_history(kind, extractor, request, evidence) for kind in kinds)
 
     payload = (
@@ -222,22 +222,18 @@ def classify_files(
 
 
 def _prepare_entries(
-    files: Sequence[LogFile], given: ClassifyRequest, extractor: Extractor
+    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
 ) -> ClassifyRequest:
     """Give each entry its final event name and message ID, in place.
 
-    Return the request with its promises normalised, and with the crashes that a history implies.
-
-    Ignored events go first, so that they need no ID and count as no copy.  Copies are numbered
-    last, since two messages are equal only if their whole IDs are.
+    Return the request with its promises normalised, and with the crashes that a Jepsen log implies.
     """
-    crashed = (*given.crashed, *_expand_history(files, given, extractor))
-    request = replace(given, promises=promises.normalise(given.promises), crashed=crashed)
+    crashed = (*request.crashed, *_expand_jepsen_calls(files, request, extractor))
+    request = replace(request, promises=promises.normalise(request.promises), crashed=crashed)
+    # This renames the entries that `--ignore` matches, so that they need no ID and are no copies.
     unread_keys.drop_ignored(files, request)
     extractor.prepare(files)  # It applies `--map`, and finds the processes that IDs may name.
-    identifiers.form_identifiers(files, extractor)
-    if _counts_copies(request):
-        identifiers.number_copies(files, extractor)
+    identifiers.form_identifiers(files, extractor, counts_copies=_counts_copies(request))
     return request
 
 
@@ -266,40 +262,55 @@ def _counts_copies(request: ClassifyRequest) -> bool:
 
 
 def _resolve_processes(
-    files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest
+    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
 ) -> ClassifyRequest:
     """Settle which processes exist, and expand the globs of `--crashed` and `--senders`."""
     if not request.is_recorded:  # A `testing.Recorder` knows its processes and keys.
+        # This adds the sources that only crashed and applies `--exclude`, so it precedes the globs.
         consumers.admit_sources(files, extractor, request)
-        _check_unused(files, extractor, request)
+        broadcast_parts = extractor.parts.get("broadcast", {})
+        _check_topic_key(files, request, broadcast_parts)
+        if not broadcast_parts:
+            _warn_of_queue_options(files, request)
     crashed = consumers.select_processes("--crashed", request.crashed, extractor.processes)
     senders = consumers.select_processes("--senders", request.senders, extractor.processes)
     return replace(request, crashed=crashed, senders=senders)
 
 
-def _expand_history(
+def _expand_jepsen_calls(
     files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
 ) -> list[str]:
-    """Turn the calls of a broadcast history into events; return who must count as crashed."""
-    history = next((file for file in files if file.is_history), None)
-    if history and len(files) > 1 and "broadcast" in history.names():
-        raise ConfigError(UnknownKey(f"`{history.path}` is a whole run", "classify it alone"))
-    if history and len(files) == 1:
-        names = sorted({*history.names()})
-        check_names("--broadcast", request.broadcast, "call", names)
-        check_names("--deliver", request.deliver, "call", names)
-        if request.broadcast or request.deliver or ("broadcast" in names and not request.mapping):
-            return expand_calls(history, extractor, request)
+    """Turn a log of calls and returns into broadcast events; return who must count as crashed."""
+    call_log = next((file for file in files if file.is_history), None)
+    if not call_log:
+        return []
+    names = sorted({*call_log.names()})
+    if len(files) > 1:
+        if "broadcast" in names:
+            raise ConfigError(UnknownKey(f"`{call_log.path}` is a whole run", "classify it alone"))
+        return []
+    check_names("--broadcast", request.broadcast, "call", names)
+    check_names("--deliver", request.deliver, "call", names)
+    options_name_calls = bool(request.broadcast or request.deliver)
+    uses_default_calls = "broadcast" in names and not request.mapping
+    if options_name_calls or uses_default_calls:
+        return expand_calls(call_log, extractor, request)
     return []
 
 
-def _check_unused(files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest) -> None:
-    """Report an option without effect.  Raises: `ConfigError` if it could change a verdict."""
+def _check_topic_key(files: Sequence[LogFile], request: ClassifyRequest, parts: Parts) -> None:
+    """Reject a `--topic-key` that no line has, if the log has a `topic` that may matter."""
     keys = sorted(logged_keys(files))
-    topic, parts = request.topic_field, extractor.parts.get("broadcast", {})
-    is_misspelt = "topic" in keys and {topic, *topic.split(".")}.isdisjoint(keys)
+    topic_key = request.topic_field
+    spellings = {topic_key, *topic_key.split(".")}  # A dotted key may lead into an object.
+    is_misspelt = "topic" in keys and spellings.isdisjoint(keys)
+    # Topics decide who is owed a message, and a repeated ID may have gone to another topic.
     if is_misspelt and (request.subscriptions or count_retries(parts)):
-        raise unknown_name(option="--topic-key", name=topic, what="key", known=keys)
-    if not parts and (request.groups or request.subscriptions):
+        raise unknown_name(option="--topic-key", name=topic_key, what="key", known=keys)
+
+
+def _warn_of_queue_options(files: Sequence[LogFile], request: ClassifyRequest) -> None:
+    """Warn of the options that have no effect on a log of consensus alone."""
+    if request.groups or request.subscriptions:
         claim = "--group and --subscribe do not apply to consensus"
         files[0].assume(Assumption(claim, "omit them, or use --senders", is_warning=True))

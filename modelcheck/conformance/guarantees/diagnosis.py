@@ -80,6 +80,12 @@ class Misreading(NamedTuple):
     """The guarantees that it leaves untested, if not all."""
     false_violations: Collection[str] = ()
     """The guarantees that the misreading itself can violate."""
+    voids_all_verdicts: bool = False
+    """Whether distinct messages were merged, after which no verdict can be trusted."""
+
+    def without_advice(self) -> Misreading:
+        """Drop the last clause of the explanation, which has the form "problem; advice"."""
+        return self._replace(explanation=self.explanation.rsplit("; ", 1)[0])
 
     def affects(self, guarantee: str) -> bool:
         return not self.guarantees or guarantee in self.guarantees
@@ -118,7 +124,8 @@ def find_false_retry(
         if key.lower().endswith("id") or len({*values}) > len(counts):
             fix = "make it part of the message" if request.mapping else f"--message-key {key}"
             advice = f"if they are retries, give --attempt-key {key}; if not, {fix}"
-            return Misreading(f"repeated broadcasts differ in `{key}`; {advice}", suspects[key])
+            explanation = f"repeated broadcasts differ in `{key}`; {advice}"
+            return Misreading(explanation, suspects[key], voids_all_verdicts=True)
     return None
 
 

@@ -88,6 +88,11 @@ def plain_text(value: object) -> str:
     return value.text if isinstance(value, _Json) else str(value)
 
 
+def has_own_topic(event: Event) -> bool:
+    """Return whether it has a topic other than its part, the default of `Extractor._topic`."""
+    return event.topic not in {None, value_text(event.part).strip('"')}
+
+
 def process_patterns(request: ClassifyRequest) -> list[str]:
     """Return the names and globs by which the options refer to processes."""
     subscribers = (pattern for pattern, _ in request.subscriptions)
@@ -118,7 +123,8 @@ class Extractor:
         self.log, self._functions = _load_mapping(request.mapping)
         self.split = request.split or self.log.split
         is_captured = any("{sender}" in pattern for pattern in request.deliver)
-        self.sender_key = request.sender_key or ("sender" if is_captured else None)
+        self.sender_field = request.sender_key or ("sender" if is_captured else None)
+        """The key of a delivery's sender: that of `--sender-key`, or a pattern's `{sender}`."""
         self.id_keys = request.message_key.split(",") if request.message_key else []
         self.sequences: dict[str, Sequences] = {}
         """The events by abstraction."""
@@ -237,6 +243,11 @@ class Extractor:
             keys = sorted(logged_keys(files) - {key})
             raise unknown_name(option="--group-key", name=key, what="delivery key", known=keys)
 
+    def free_events(self) -> None:
+        """Drop the events now.  The extractor is in a cycle, so the collector would scan them."""
+        self.sequences.clear()
+        self.parts.clear()
+
     def _library_loggers(self) -> list[str]:
         """Return the prefixes without events that name a library, if no process has a dotted name.
 
@@ -332,7 +343,7 @@ class Extractor:
     def used_keys(self, event: str = "") -> Iterator[str | None]:
         """Yield the keys on whose values a verdict may depend, in `event` or else in any."""
         request = self.request
-        yield from (self.split, request.group_key, self.sender_key)
+        yield from (self.split, request.group_key, self.sender_field)
         if request.subscriptions or event not in {"", "propose", "decide"}:
             yield request.topic_field
         for name in [event] if event else [*_EVENTS, *self.log.events]:
@@ -439,7 +450,7 @@ class Extractor:
         usual = "message" if is_broadcast else "value"
         key = self.request.message_key or usual
         advice = f"name the key of the {usual} with `--message-key`, or `--ignore` the event"
-        if is_broadcast and self.sender_key:
+        if is_broadcast and self.sender_field:
             advice += "; messages without an ID can only be counted, so a duplicate may hide a loss"
             advice += ": for each channel, with `--message-key sender,to --allow equal-messages`"
 
@@ -522,15 +533,18 @@ def _family(name: str) -> str:
     return re.sub(r"\d+", "0", name) if any(map(str.isalpha, name)) else name
 
 
-def field_value(entry: Entry, key: str, advice: str | None) -> object:
-    """Return the value of a key, whose dots may lead into objects.  `advice` makes it required."""
+def field_value(entry: Entry, key: str, error_help: str | None = None) -> object:
+    """Return the value of a key, whose dots may lead into objects.
+
+    A missing key gives `None`, or with `error_help` a `ConfigError`.
+    """
     if found := find_key(entry.fields, key):
         owner, name = found
         return owner[name]
-    if advice is None:
+    if error_help is None:
         return None
     present, span = quote_names(entry.fields) or "none", errors.entry_span(entry)
-    raise ConfigError(errors.MissingKey(entry.name, key, present, advice, span=span))
+    raise ConfigError(errors.MissingKey(entry.name, key, present, error_help, span=span))
 
 
 def _destinations(entry: Entry, logged: object) -> frozenset[str] | None:

@@ -16,6 +16,7 @@ A *promise* is a guarantee named in `--promises`; no other can fail the command 
 *retry* is a broadcast that repeats an ID of the same process, and counts as the same message.  A
 *recorded* run comes from `testing.Recorder` and has no files.  An *input* is a broadcast or a
 proposal, and an *output* a delivery or a decision.  Judging only reads the `Extractor`.
+Guarantees and allowances are spelt as the user gives them to `--promises` and `--allow`.
 
 For example, `a` broadcasts 7 and `b` delivers 7 and then "7".  Step 1 sees two messages, so
 `no_duplication` holds.  Step 3 finds the two spellings.  If `no_duplication` is promised, it
@@ -38,7 +39,7 @@ from modelcheck.conformance.guarantees import (
     split_judge,
     unread_keys,
 )
-from modelcheck.conformance.guarantees.extraction import Extractor, value_text
+from modelcheck.conformance.guarantees.extraction import Extractor, has_own_topic, value_text
 from modelcheck.conformance.guarantees.member_order import MemberOrder, logged_times
 from modelcheck.conformance.guarantees.run import (
     ORDERS,
@@ -122,7 +123,10 @@ def collect_evidence(
     )
     times = logged_times(files) if compares_members else {}
     return LineEvidence(
-        false_retry, wrong_values, times, unread_keys.retries(files, extractor, request)
+        false_retry=false_retry,
+        wrong_values=wrong_values,
+        times=times,
+        retry_assumption=unread_keys.retries(files, extractor, request),
     )
 
 
@@ -136,7 +140,11 @@ def judge_history(
     """
     everyone: Sequences = {process: [] for process in sorted(extractor.processes)}
     run = Run(
-        everyone, request.crashed, request.senders, request.is_complete, value_text=value_text
+        everyone,
+        crashed=request.crashed,
+        senders=request.senders,
+        is_complete=request.is_complete,
+        value_text=value_text,
     )
     if kind == "consensus":
         log = _split_log(kind, run, extractor.parts[kind], extractor)
@@ -158,6 +166,14 @@ def _split_log(kind: str, run: Run, parts: Parts, extractor: Extractor) -> Split
         spread=extractor.spread,
         scope=extractor.scope,
     )
+
+
+def _without_undecidable(judged: Verdicts, reasons: Mapping[str, str]) -> Verdicts:
+    """Step 2: make `vacuous` each guarantee for which there is one of the `reasons`."""
+    verdicts = dict(judged)
+    for name in verdicts.keys() & reasons:
+        verdicts[name] = Judgement("vacuous", reason=reasons[name])
+    return verdicts
 
 
 class _Findings(NamedTuple):
@@ -190,9 +206,7 @@ class _HistoryBuilder:
         self.evidence = evidence
 
     def build(self, judged: Verdicts) -> History:
-        verdicts = dict(judged)
-        for name in verdicts.keys() & self.extractor.undecidable:
-            verdicts[name] = Judgement("vacuous", reason=self.extractor.undecidable[name])
+        verdicts = _without_undecidable(judged, self.extractor.undecidable)
         findings = _Findings(
             verdicts,
             promises=verdicts.keys() & self.request.promises,
@@ -200,10 +214,8 @@ class _HistoryBuilder:
         )
         if misreading := self.find_misreading(findings):
             verdicts = self.verdicts_despite(misreading, findings)
-            # An explanation has the form "problem; advice", and its last advice is for log files.
-            if self.request.is_recorded:
-                problem = misreading.explanation.rsplit("; ", 1)[0]
-                misreading = misreading._replace(explanation=problem)
+            if self.request.is_recorded:  # The advice is about log files.
+                misreading = misreading.without_advice()
             findings = findings._replace(verdicts=verdicts, misreading=misreading)
         return History(
             kind="multicast" if self.is_multicast() else self.kind,
@@ -243,8 +255,7 @@ class _HistoryBuilder:
         A misreading can hide a violation of the guarantees that it `affects`: its `guarantees`, or
         all if it lists none.  It can also invent one, but only of its `false_violations`.
         """
-        # A false retry merges distinct messages, after which no verdict can be trusted.
-        if misreading is self.evidence.false_retry:
+        if misreading.voids_all_verdicts:
             return dict.fromkeys(findings.verdicts, _MISREAD)
         withdrawn: Verdicts = {}
         for name, judgement in findings.verdicts.items():
@@ -257,6 +268,7 @@ class _HistoryBuilder:
         return findings.verdicts | withdrawn
 
     def notes(self, findings: _Findings) -> Iterator[str]:
+        """Yield remarks for the report.  They affect neither a verdict nor the exit code."""
         idle = self.extractor.idle_processes()
         unread = idle.difference(self.run.senders, self.run.crashed, self.run.groups)
         if unread and not self.request.is_recorded:
@@ -264,6 +276,7 @@ class _HistoryBuilder:
             yield f"no event of {min(unread)} is read; {advice}"
 
     def assumed(self, findings: _Findings) -> Iterator[Assumption]:
+        """Yield the doubts that stop `--strict`, unless `--allow` names their `allowance`."""
         return assumptions.undecided(findings.verdicts, self.request)
 
 
@@ -299,24 +312,35 @@ class _BroadcastBuilder(_HistoryBuilder):
         return findings.promises.intersection(ORDERS) if self.run.groups else set()
 
     def notes(self, findings: _Findings) -> Iterator[str]:
-        if self.retries:
-            advice = (
-                "" if self.request.message_key else "; for distinct messages, give --message-key"
-            )
-            yield f"broadcasts taken as retries: {self.retries:,}{advice}"
-        orders = sorted(findings.promises & {"causal_order", *TOTAL_ORDERS})
-        if orders and len(self.log.parts) > 1:
-            yield f"{', '.join(orders)}: judged only within each `{self.log.split_key}`"
+        """Yield independent remarks, in the order in which the report shows them."""
         losses = _loss_verdict(findings.verdicts)
-        if losses.excused:
-            messages = count_text(losses.excused, "undelivered message")
-            yield f"--crashed excuses {messages}, sent after the sender's last delivered one"
-        if self.member_orders(findings):
-            how = "judged by the logged times" if self.members.is_timed else "not checked"
-            yield f"the order between the members of a group is {how}"
+        yield from self.retry_notes()
+        yield from self.split_notes(findings)
+        yield from self.crash_notes(losses)
+        yield from self.group_notes(findings)
         yield from super().notes(findings)
         if losses.missing and not findings.misreading and not self.is_multicast():
             yield from self.advise_on_losses()
+
+    def retry_notes(self) -> Iterator[str]:
+        advice = "" if self.request.message_key else "; for distinct messages, give --message-key"
+        if self.retries:
+            yield f"broadcasts taken as retries: {self.retries:,}{advice}"
+
+    def split_notes(self, findings: _Findings) -> Iterator[str]:
+        orders = sorted(findings.promises & {"causal_order", *TOTAL_ORDERS})
+        if orders and len(self.log.parts) > 1:
+            yield f"{', '.join(orders)}: judged only within each `{self.log.split_key}`"
+
+    def crash_notes(self, losses: Judgement) -> Iterator[str]:
+        if losses.excused:
+            messages = count_text(losses.excused, "undelivered message")
+            yield f"--crashed excuses {messages}, sent after the sender's last delivered one"
+
+    def group_notes(self, findings: _Findings) -> Iterator[str]:
+        if self.member_orders(findings):
+            how = "judged by the logged times" if self.members.is_timed else "not checked"
+            yield f"the order between the members of a group is {how}"
 
     def advise_on_losses(self) -> Iterable[str]:
         """Suggest options under which the undelivered messages might not be owed."""
@@ -337,15 +361,19 @@ class _BroadcastBuilder(_HistoryBuilder):
         if self.retries and self.evidence.retry_assumption:
             yield self.evidence.retry_assumption
         yield from super().assumed(findings)
+        yield from self.topic_assumptions()
+        # A delivery that nobody broadcast may be a batch of several messages.
+        if not (findings.is_matched or self.request.is_recorded):
+            yield from assumptions.possible_batches(self.events)
+        if orders := self.member_orders(findings):
+            yield from self.members.assumptions(self.log.parts.values(), orders)
+
+    def topic_assumptions(self) -> Iterator[Assumption]:
         for topic in diagnosis.unused_topics(self.events, self.request):
             claim = f"no message has the subscribed topic `{topic}`"
             yield Assumption(claim, "correct --subscribe", is_warning=True, allowance="untested")
         if self.request.strict and _has_changed_topic(self.events):
             yield Assumption("a delivery may have a new topic", allowance="renaming")
-        if not (findings.is_matched or self.request.is_recorded):
-            yield from assumptions.possible_batches(self.events)
-        if orders := self.member_orders(findings):
-            yield from self.members.assumptions(self.log.parts.values(), orders)
 
 
 def count_retries(parts: Parts) -> int:
@@ -363,12 +391,7 @@ def _has_changed_topic(events: Sequence[Event]) -> bool:
     if len({event.topic for event in outputs_of(events)}) <= 1:
         return False
     sent = {(event.value, event.topic) for event in inputs_of(events)}
-    return any(
-        (event.value, event.topic) not in sent
-        for event in events
-        # An event that logs no topic has its part as the topic.
-        if event.topic not in {None, value_text(event.part).strip('"')}
-    )
+    return any((event.value, event.topic) not in sent for event in filter(has_own_topic, events))
 
 
 def _loss_verdict(verdicts: Verdicts) -> Judgement:

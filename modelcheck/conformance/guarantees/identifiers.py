@@ -1,19 +1,21 @@
 """Give each message of a log one ID, which its broadcast and all its deliveries share.
 
 The judges match a delivery with a broadcast by a single value.  Many programs log no such value, so
-`command.py` has it formed here, between `Extractor.prepare` and `Extractor.extract`.  The steps
-run in this order, and each writes its result into the entry, under `request.message_field`:
+`form_identifiers` forms it in three steps.  Each writes its result into the *entry*, the parsed
+line, under `request.message_field`:
 
     step                  option                     logged               ID
     `_join_keys`          --message-key topic,seq    topic=a seq=1        a:1
     `_qualify_messages`   --sender-key from          from=2 message=1     proc02:1
-    `number_copies`       --allow equal-messages     message=7, again     7 #2
+    `_number_copies`      --allow equal-messages     message=7, again     7 #2
 
 A step must treat both ends alike, or a delivered message would seem lost.  It must also keep
-distinct messages apart, or the delivery of one would hide the loss of the other.
+distinct messages apart, or the delivery of one would hide the loss of the other: see
+`test_the_parts_of_an_id_stay_apart_and_are_single_words`.
 
-The entries in `Extractor.mapped` have their events from a function of `--map`.  Those events are
-already computed, so editing such an entry would not change its ID.
+The `Extractor` says which entries are events: `messages` yields each with the text of its current
+ID.  Its `authors` are the processes that log anything, and its `mapped` entries already have their
+events, from a function of `--map`, so that editing them has no effect.
 
 `add_own_broadcasts` runs earlier.  It supplies the broadcasts of a *transcript*: a log like that of
 a chat, in which a process's own messages look like those that it receives.
@@ -29,6 +31,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from functools import cache, partial
+from typing import NamedTuple
 
 from modelcheck.conformance.guarantees import extraction
 from modelcheck.conformance.guarantees.errors import unknown_name
@@ -43,18 +46,28 @@ from modelcheck.logs.entries import Assumption, Entry, LogFile
 from modelcheck.source.diagnostic import ConfigError
 
 
-def form_identifiers(files: Sequence[LogFile], extractor: Extractor) -> None:
-    """Rewrite the IDs in prepared files, as the options say.  Raises: `ConfigError`."""
+class _SentMessage(NamedTuple):
+    sender: str
+    logged_id: str
+
+
+def form_identifiers(
+    files: Sequence[LogFile], extractor: Extractor, *, counts_copies: bool = False
+) -> None:
+    """Rewrite the IDs in files that `Extractor.prepare` has seen.  Raises: `ConfigError`.
+
+    `counts_copies` says that equal IDs are distinct messages, rather than duplicates.
+    """
     if len(extractor.id_keys) > 1:
         _join_keys(files, extractor)
     extractor.find_destination_keys(files)  # Joining may have resolved the names in `to`.
-    # The request's `sender_key` is only the option.  The extractor's may also come from a
-    # `{sender}` in a pattern, which is no error beside a mapping.
-    if extractor.sender_key and not extractor.mapped:
-        _qualify_messages(files, extractor, extractor.sender_key)
-    elif extractor.request.sender_key:
+    if extractor.sender_field and not extractor.mapped:
+        _qualify_messages(files, extractor, extractor.sender_field)
+    elif extractor.request.sender_key:  # Unlike the option, a pattern's `{sender}` is no error.
         problem = "`--sender-key` does not apply to the events of a mapping"
         raise ConfigError(errors.UnknownKey(problem, "return the sender as part of the ID"))
+    if counts_copies:  # This is last, since two messages are equal only if their whole IDs are.
+        _number_copies(files, extractor)
 
 
 def _join_keys(files: Sequence[LogFile], extractor: Extractor) -> None:
@@ -73,7 +86,7 @@ def _join_keys(files: Sequence[LogFile], extractor: Extractor) -> None:
         """Return one part of the ID.  A defaulted or resolved process is also put in `entry`."""
         if key == own_keys.get(event):
             entry.fields.setdefault(key, entry.process)
-        value = field_value(entry, key, "log each key of `--message-key` at both ends")
+        value = field_value(entry, key, error_help="log each key of `--message-key` at both ends")
         text = str(value) if isinstance(value, str | int) else extraction.canonical_json(value)
         # `file.unquoted` has the unquoted values of several words, whose end is only a guess.
         if value is None or text in file.unquoted.get(key, ()):
@@ -95,7 +108,7 @@ def _quoted_part(text: str) -> str:
     return repr(text) if re.search("[:'\"]", text) else text
 
 
-def number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
+def _number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
     """Make equal values distinct: a process's nth delivery of one is of its nth broadcast.
 
     That pairing is a guess, so the guarantees that depend on it are marked as undecidable.
@@ -105,14 +118,14 @@ def number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
     if request.has_groups or request.mapping or extractor.split:
         problem = "equal messages cannot be counted with --group, --split or --map"
         raise ConfigError(errors.UnknownKey(problem, "log a unique ID"))
-    files = _unpacked(files)
+    files = _editable(files)
     numbers: dict[Entry, int] = {}
 
     sent = Counter[str]()
     routes: dict[str, list[object]] = {}
     route_keys = (*extractor.destination_keys, request.topic_field)
     for text, entry in extractor.messages(files, "broadcast", "multicast"):
-        route = [field_value(entry, key, None) for key in route_keys]
+        route = [field_value(entry, key) for key in route_keys]
         if routes.setdefault(text, route) != route:
             problem = f"the copies of {value_text(text)} differ in their destinations or topic"
             raise ConfigError(errors.UnknownKey(problem, "log a unique ID"))
@@ -132,7 +145,8 @@ def number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
     # Once any value repeats, every ID gets a number, even `#1`.  So a logged `7 #2` stays distinct
     # from the second copy of `7`.
     for entry, number in numbers.items():
-        entry.fields[key] = f"{field_value(entry, key, 'give --message-key')} #{number}"
+        logged_id = field_value(entry, key, error_help="give --message-key")
+        entry.fields[key] = f"{logged_id} #{number}"
     if not sent:  # Nothing says how many copies there should be.
         undecidable = ["no_duplication"]
     elif request.crashed:  # A missing copy may or may not be that of a crashed sender.
@@ -148,29 +162,14 @@ def _qualify_messages(files: Sequence[LogFile], extractor: Extractor, key: str) 
     `--sender-key` demands this.  A `{sender}` in a pattern may as well be a relay, so it counts
     only if two processes broadcast the same ID in one part of the log.
     """
-    files, request = _unpacked(files), extractor.request
-    is_declared = request.sender_key is not None
-    # With advice, `field_value` rejects a delivery that lacks the key.
-    advice = "log it in every delivery, or correct `--sender-key`" if is_declared else None
-    resolve = cache(partial(_find_process, processes=extractor.authors))
+    files, request = _editable(files), extractor.request
     sent = {
-        entry: (entry.process, text)
+        entry: _SentMessage(entry.process, text)
         for text, entry in extractor.messages(files, "broadcast", "multicast")
     }
-    delivered = {
-        entry: (resolve(str(field_value(entry, key, advice))), text)
-        for text, entry in extractor.messages(files, "deliver")
-    }
-    with_sender = {
-        (extractor.label(entry, extractor.split), sender, text)
-        for entry, (sender, text) in sent.items()
-    }
-    without_sender = {(part, text) for part, _, text in with_sender}
-    if is_declared or len(without_sender) < len(with_sender):
-        message_key = request.message_field
-        for entry, (sender, text) in (sent | delivered).items():
-            if field_value(entry, message_key, None) is not None:  # Extraction rejects the others.
-                entry.fields[message_key] = f"{_quoted_part(sender)}:{text}"
+    delivered = _delivered_messages(files, extractor, key)
+    if request.sender_key is not None or _senders_share_an_id(sent, extractor):
+        _prepend_senders(sent | delivered, request.message_field)
         return
     names_other_sender = not set(sent.values()).issuperset(delivered.values())
     if names_other_sender and key not in (*request.ignored_keys, *extractor.id_keys):
@@ -179,11 +178,45 @@ def _qualify_messages(files: Sequence[LogFile], extractor: Extractor, key: str) 
         files[0].assume(Assumption(f"`{key}` is not part of the ID", fix, is_warning=True))
 
 
-def _unpacked(files: Sequence[LogFile]) -> list[LogFile]:
+def _delivered_messages(
+    files: Sequence[LogFile], extractor: Extractor, key: str
+) -> dict[Entry, _SentMessage]:
+    """Return the message of each delivery, whose sender is under `key`.
+
+    A missing sender is an error under `--sender-key`.  Otherwise it is the text `None`, so that the
+    delivery is credited to no real sender.
+    """
+    is_required = extractor.request.sender_key is not None
+    error_help = "log it in every delivery, or correct `--sender-key`" if is_required else None
+    resolve = cache(partial(_find_process, processes=extractor.authors))
+    delivered: dict[Entry, _SentMessage] = {}
+    for text, entry in extractor.messages(files, "deliver"):
+        logged_sender = str(field_value(entry, key, error_help))
+        delivered[entry] = _SentMessage(resolve(logged_sender), text)
+    return delivered
+
+
+def _senders_share_an_id(sent: dict[Entry, _SentMessage], extractor: Extractor) -> bool:
+    """Return whether two processes broadcast one ID with the same value of `--split`."""
+    with_sender = {
+        (extractor.label(entry, extractor.split), message) for entry, message in sent.items()
+    }
+    without_sender = {(part, message.logged_id) for part, message in with_sender}
+    return len(without_sender) < len(with_sender)
+
+
+def _prepend_senders(messages: dict[Entry, _SentMessage], message_key: str) -> None:
+    for entry, message in messages.items():
+        if field_value(entry, message_key) is not None:  # Extraction rejects the others.
+            entry.fields[message_key] = f"{_quoted_part(message.sender)}:{message.logged_id}"
+
+
+def _editable(files: Sequence[LogFile]) -> list[LogFile]:
     """Unpack the files, so that edits of their entries last, and return those that have any.
 
     A packed file stores columns, and `Extractor.messages` yields only copies of its entries.  Code
-    that reads `file.entries` does not need this, since that property unpacks the file.
+    that reads `file.entries` does not need this, since that property unpacks the file.  See
+    `test_packed_files_have_the_same_entries_and_verdicts`.
     """
     return [file for file in files if file.unpack()]
 

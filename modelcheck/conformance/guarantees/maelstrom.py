@@ -2,7 +2,7 @@
 
 A history of Maelstrom or Jepsen has no deliveries.  It has clients, each of which stands for its
 node, that call `broadcast` with a message, and `read` to get all the messages of the node.
-`command._expand_history` calls `expand_calls` before any event is extracted.
+`command._expand_jepsen_calls` calls `expand_calls` before any event is extracted.
 
 A read *delivers* the messages that its client has not read before:
 

@@ -15,7 +15,7 @@ Tests: `tests/cli/test_classify_whole_lines.py` and `tests/cli/test_classify_ide
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from modelcheck.conformance.guarantees import (
     consumers,
@@ -39,6 +39,8 @@ from modelcheck.logs.mapping import Log
 from modelcheck.report.results.conformance import Skipped
 from modelcheck.source.diagnostic import ConfigError
 
+_EVENT_NAMES: Final = frozenset({"broadcast", "deliver", "propose", "decide"})
+
 
 class ParsedLog(NamedTuple):
     """The files of a log, and what their entries leave out."""
@@ -59,46 +61,71 @@ def read_files(
     """
     keys = request.keys.with_defaults(settings)
     ignored = {*request.ignored, *settings.ignore}
-    events = {"broadcast", "deliver", "propose", "decide"} - ignored
     is_by_role = {*request.broadcast} == {*request.deliver} == {WHOLE_LINE}
     if is_by_role and not request.senders:
         problem = "`--broadcast` and `--deliver` both take every line"
         raise ConfigError(UnknownKey(problem, "name the files that broadcast with --senders"))
-    with_sender = {pattern for pattern in request.deliver if "{sender}" in pattern}
-    is_transcript = bool(with_sender) and with_sender == {*request.broadcast} == {*request.deliver}
-    patterns = {"broadcast": () if is_transcript else request.broadcast, "deliver": request.deliver}
-    # The matches of a pattern may differ in these keys without raising a doubt.
-    declared = {*filter(None, used_keys - USUAL_KEYS), *request.ignored_keys, *request.attempt_keys}
-    namer = None
-    if any(patterns.values()):
-        namer = EventNamer(patterns, request.message_field, ignored, declared)
-    found, unread_paths = find_logs(sorted(request.logs), namer)
+    namer = _event_namer(request, ignored, used_keys)
+    log_paths, unread_paths = find_logs(sorted(request.logs), namer)
+    ignores_pairs = any("=" in glob for glob in ignored)
     files = read_logs(
-        sorted(found),
-        settings.parse,
-        keys,
-        packs=True,  # Store the entries by column where possible, to save memory.
-        used_keys=used_keys,
-        events=events,
+        paths=sorted(log_paths),
+        parser=settings.parse,
+        keys=keys,
         namer=namer,
-        # These two options also look at the logger's text before each record.
-        keeps_prefixes=request.strict or any("=" in glob for glob in ignored),
-        # A name in a syslog header stays whole if an option spells it so.
+        packs=True,  # Store the entries by column where possible, to save memory.
+        used_keys=used_keys,  # An ambiguous value of one of these is an error.
+        events=_EVENT_NAMES - ignored,  # So is logging one of these only in an unread form.
+        # `--strict` and `--ignore KEY=VALUE` also look at the logger's text before each record.
+        keeps_prefixes=request.strict or ignores_pairs,
+        # The reader shortens the names of processes, but not those that `--senders`, `--crashed`,
+        # `--group` or `--subscribe` spell in full.
         globs=None if request.mapping else process_patterns(request),
     )
+
+    # These three steps edit the entries in place.  A log is never both by role and a transcript.
     if is_by_role:
         _assign_roles(files, request.senders)
-    if keys.process_key is None:  # If all files log one PID, their names may distinguish them.
+    if keys.process_key is None:  # If all files log one PID, rename its process after each file.
         consumers.prefer_named_files(files, request)
-    if is_transcript:
+    if _is_transcript(request):  # This compares `{sender}` with the final names of the processes.
         identifiers.add_own_broadcasts(files)
+
+    # `find_logs` rejects a folder without logs, so there is a file.  Any will do for a warning.
     consumers.note_unread_files(unread_paths, files[0], namer, request)
     skipped = tuple(count_skipped(files, unread_paths))
-    return ParsedLog(files, skipped, namer.discarded if namer else {})
+    return ParsedLog(files, skipped, discarded=namer.discarded if namer else {})
+
+
+def _is_transcript(request: ClassifyRequest) -> bool:
+    """Return whether both options have the same patterns, each of which captures the sender."""
+    with_sender = {pattern for pattern in request.deliver if "{sender}" in pattern}
+    return bool(with_sender) and with_sender == {*request.broadcast} == {*request.deliver}
+
+
+def _event_namer(
+    request: ClassifyRequest, ignored: set[str], used_keys: set[str | None]
+) -> EventNamer | None:
+    """Return the matcher for `--broadcast` and `--deliver`, or `None` if neither is given."""
+    broadcast = () if _is_transcript(request) else request.broadcast
+    patterns = {"broadcast": broadcast, "deliver": request.deliver}
+    if not any(patterns.values()):
+        return None
+    # The matches of a pattern may differ in the keys that the user has accounted for.
+    varying_keys = {
+        *filter(None, used_keys - USUAL_KEYS),  # Those of options, without defaults such as `to`.
+        *request.ignored_keys,  # `--ignore-key`
+        *request.attempt_keys,  # `--attempt-key`
+    }
+    return EventNamer(patterns, request.message_field, ignored, varying_keys)
 
 
 def _assign_roles(files: Sequence[LogFile], senders: Sequence[str]) -> None:
-    """Rename the lines of all but the `senders`, after every line was read as a broadcast."""
+    """Make deliveries of the lines of all but the `senders`.
+
+    If both events take every line, `EventNamer.line_event` has named each a broadcast.  See
+    `test_senders_tells_which_files_of_one_pattern_broadcast`.
+    """
     for entry in all_entries(files):
         if entry.name == "broadcast" and not consumers.matching(senders, [entry.process]):
             entry.name = "deliver"

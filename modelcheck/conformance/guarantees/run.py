@@ -32,7 +32,7 @@ TOTAL_ORDERS: Final = ("pairwise_total_order", "total_order", "uniform_total_ord
 """The guarantees that compare the orders of several receivers."""
 ORDERS: Final = (*SENDER_ORDERS, *TOTAL_ORDERS)
 EQUAL_MESSAGES: Final = "equal messages cannot be told apart"
-"""The `Judgement.reason` of a guarantee that `identifiers.number_copies` leaves undecided.
+"""The `Judgement.reason` of a guarantee that `identifiers._number_copies` leaves undecided.
 
 `promises._has_output` compares reasons with it, to tell such a log from one without deliveries.
 """

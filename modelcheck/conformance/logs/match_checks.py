@@ -86,7 +86,7 @@ def rejection(template: Template, match: re.Match[str], start: int, *, is_record
 
 def check_success(line: MatchedLine) -> None:
     """Reject a delivery that reports a failure, outside the pattern's words and outside quotes."""
-    if failure := _FAILURE.search(_QUOTED.sub("", line.unnamed)):
+    if failure := _FAILURE.search(_QUOTED.sub("", line.uncaptured_text)):
         word = failure[0]
         problem = f"`{excerpt(line.template.text)}` matches a line that reports a failure"
         advice = f"give --ignore '*{word}*', or if it is a delivery, put `{word}` in a pattern"
@@ -175,7 +175,8 @@ class Contexts:
     def add(self, line: MatchedLine) -> None:
         """Record a match.  Raises: `ConfigError` if the pattern's first had another context."""
         template, text = line.template, line.text
-        before = count_fields(text[: line.begin]), shape(text[line.begin : line.match.start()])
+        prefix, lead = text[: line.message_start], text[line.message_start : line.match.start()]
+        before = count_fields(prefix), shape(lead)
         after = shape(text[line.match.end() :])
         # Each file may have its own prefix, but the words after the match are the message's.
         for path, context in ((line.origin.path, before), (None, after)):

@@ -14,7 +14,10 @@ placeholders between them.  On `INFO Task mail[4e2f] succeeded in 2s`, its group
 Matching ignores case and the amount of white space.  It is not anchored, since a logger's prefix
 may come first.  `templates.EventNamer` decides whether a match really is an event.
 
-Tests: `tests/cli/test_classify_patterns.py`.
+Tests: `tests/cli/test_classify_patterns.py`.  These two pin what a pattern accepts:
+
+    `test_templates_and_names_are_found_in_each_layout`
+    `test_a_pattern_takes_whole_ids_and_hides_no_failure_or_repetition`
 """
 
 from __future__ import annotations
@@ -56,32 +59,54 @@ ARGUMENTS: Final = re.compile(
 """Ends where the *arguments* of a message begin: the pairs or the JSON object after its words."""
 
 _VERBS: Final = {
-    "broadcast": "broadcast|publish|enqueu|produc|send|sent",
-    "deliver": "deliver|process|succe|done|appl|handl|consum|receiv",
+    "broadcast": ("broadcast", "publish", "enqueu", "produc", "send", "sent"),
+    "deliver": ("deliver", "process", "succe", "done", "appl", "handl", "consum", "receiv"),
 }
-"""The words that suggest each event, the likeliest first.
+"""The starts of the words that suggest each event, the likeliest first.
 
-Besides wording advice, they select `Template.stem`, and so affect which lines are near misses.
+They never affect `Template.regex`: only advice, and which literal counts as the pattern's verb.
 """
 _PLACEHOLDER: Final = re.compile(r"(\{[\w.]*\}|\*)")
-_UNDELIMITED: Final = re.compile(r"^\{\w*\.{3}\}.|\.{3}\}\s*[*{]")
+_UNDELIMITED: Final = re.compile(
+    r"^\{\w*\.{3}\}."  # `{key...} done`
+    r"|\.{3}\}\s*[*{]"  # `got {key...} *`
+)
 """A `{key...}` that starts a pattern, or that another placeholder follows.
 
-A leading `{a.b...}` with a dotted key is accepted for compatibility.  It captures one word.
+A leading `{a.b...}` with a dotted key is accepted for compatibility.  See
+`test_a_leading_capture_with_a_dotted_key_takes_one_word`.
 """
 _ENDS_IN_VALUE: Final = re.compile(r"[=/.@-]\w+\s*$")
 """The last word is part of a pair or a name, as in `retry=never` or `retry-never`."""
-_FIRST_VALUE: Final = r"""(?<![^\s:"])("[^"\s]*"|[^\s"]+?)"""
-"""A capture that starts a pattern is one word, or it would take the logger's prefix."""
-_LAST_VALUE: Final = (
-    r"""("[^"]*"|'[^']*'|\([^()]*\)|\[[^\[\]]*\]|\{[^{}]*\}|\S+?)"""
-    r"(?=[.,;:!]?(?:\s|$)|[,;][\w.]+=)"
+
+# The regex of a placeholder is one of these.  Each has exactly one group.
+_FIRST_VALUE: Final = (
+    r'(?<![^\s:"])'  # at the start, or after a space, colon or quote:
+    r'("[^"\s]*"'  # a quoted word
+    r'|[^\s"]+?)'  # or a bare one
 )
-"""A capture that ends a pattern is one word, or quoted or bracketed, without final punctuation."""
+"""A capture that starts a pattern is one word, or it would take the logger's prefix."""
+_FIRST_WILDCARD: Final = "^(.*?)"
+_INNER_VALUE: Final = "(.+?)"
+_INNER_WILDCARD: Final = "(.*?)"
+_LAST_VALUE: Final = (
+    r"""("[^"]*"|'[^']*'"""  # quoted text,
+    r"|\([^()]*\)|\[[^\[\]]*\]|\{[^{}]*\}"  # bracketed text
+    r"|\S+?)"  # or a word,
+    r"(?=[.,;:!]?(?:\s|$)"  # up to any final punctuation, as in `got 7.`
+    r"|[,;][\w.]+=)"  # or up to a pair, as in `got 7,size=2`
+)
+_LAST_WILDCARD: Final = "(.*)"
 _REST_OF_LINE: Final = r"\s*+((?s:.*)\S)"
-_STARTED_A_WORD: Final = r"(?<![\w.].)(?<![a-z]-.)"
-"""Follows the first letter, so that `sent` is not found in `resent`, `re-sent` or `app.sent`."""
+"""A final `{key...}` takes all that is left, even line breaks, without white space at its ends."""
+
+_STARTED_A_WORD: Final = (
+    r"(?<![\w.].)"  # not `resent` or `app.sent`
+    r"(?<![a-z]-.)"  # not `re-sent`
+)
+"""Goes after the first letter of a word such as `sent`; each final `.` stands for that letter."""
 _ENDS_A_WORD: Final = r"(?![\w-]|\.\w)"
+"""Keeps `sent` from being found in `sentry`, `sent-box` or `sent.log`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -141,34 +166,49 @@ def compile_pattern(event: str, text: str) -> Template:
     parts = _PLACEHOLDER.split(body)
     literals = parts[::2]
     keys = [placeholder.strip("{}*").removesuffix("...") for placeholder in parts[1::2]]
-    phrases = [
-        literal.strip(" []():,").lower() for literal in literals if re.search(r"\w", literal)
-    ]
-    phrases = phrases or " ".join(literals).split()  # Punctuation alone may mark an event.
+    phrases = _phrases(literals)
     _check_pattern(event, text, keys, phrases)
 
     regex = _body_regex(literals, keys, takes_rest=text.endswith("...}"))
     if re.search(r"\w$", body) and not tail.startswith("*"):  # `done*` may end within a word.
         regex += _ENDS_A_WORD
     if tail:
-        regex += "(.*)"
+        regex += _LAST_WILDCARD
         keys.append("")
 
-    stem = next((phrase for phrase in phrases if re.search(_VERBS[event], phrase)), phrases[0])
-    near = re.compile(f"{_phrase_regex(stem)}|{_phrase_regex(max(phrases, key=len))}")
-    compiled = re.compile(regex, re.IGNORECASE)
-    verb_wildcard = _find_verb_wildcard(event, text, stem)
-    return Template(event, text, compiled, tuple(keys), stem, near, verb_wildcard)
+    verb_regex = "|".join(_VERBS[event])
+    stem = next((phrase for phrase in phrases if re.search(verb_regex, phrase)), phrases[0])
+    longest = max(phrases, key=len)
+    return Template(
+        event=event,
+        text=text,
+        regex=re.compile(regex, re.IGNORECASE),
+        keys=tuple(keys),
+        stem=stem,
+        near=re.compile(f"{_phrase_regex(stem)}|{_phrase_regex(longest)}"),
+        verb_wildcard=_find_verb_wildcard(text, stem, verb_regex),
+    )
 
 
-def _find_verb_wildcard(event: str, text: str, stem: str) -> int | None:
+def _phrases(literals: list[str]) -> list[str]:
+    """Return the words of each literal that has any: `succeeded` for `] Succeeded`."""
+    phrases = [
+        literal.strip(" []():,").lower() for literal in literals if re.search(r"\w", literal)
+    ]
+    return phrases or " ".join(literals).split()  # Punctuation alone may mark an event.
+
+
+def _find_verb_wildcard(text: str, stem: str, verb_regex: str) -> int | None:
     """Return the group of a `*` that only white space separates from the verb.
 
     Any other `*` is about something else: `* seen, processed {message}` must take the line
     `already seen, processed 7`, or a duplicate would pass.  So the stem must be one word, or one
-    clause that starts with a known verb.
+    clause that starts with a known verb.  See `test_a_wildcard_does_not_swallow_a_negation` and
+    `test_a_negation_of_something_else_leaves_the_event`.
     """
-    starts_with_verb = re.fullmatch(rf"(?:be |been )?(?:\w+|(?:{_VERBS[event]})[\w ]*)\W*", stem)
+    auxiliary = "(?:be |been )?"
+    clause = rf"(?:{verb_regex})[\w ]*"
+    starts_with_verb = re.fullmatch(rf"{auxiliary}(?:\w+|{clause})\W*", stem)
     up_to_wildcard = re.match(rf".*?\*(?=\s*{re.escape(stem)})", text.lower())
     if starts_with_verb and up_to_wildcard:
         return len(_PLACEHOLDER.findall(up_to_wildcard[0]))
@@ -196,16 +236,12 @@ def _body_regex(literals: list[str], keys: list[str], *, takes_rest: bool) -> st
     Between two literals, `{key}` and `{key...}` give the same group; it is
     `match_checks._check_identifier` that rejects an ID of several words in the former.
     """
-    regex, *following = (
-        r"\s+".join(map(re.escape, re.split(r"\s+", literal))) for literal in literals
-    )
-    if re.match(r"\w", regex):  # `re` scans quickly only for a first letter with explicit cases.
-        letter = regex[0]
-        regex = f"(?-i:[{letter}{letter.swapcase()}]){_STARTED_A_WORD}{regex[1:]}"
+    first, *following = map(_literal_regex, literals)
+    regex = _at_word_start(first)
     for position, (key, literal) in enumerate(zip(keys, following, strict=True), 1):
-        group = "(.+?)" if key else "(.*?)"
+        group = _INNER_VALUE if key else _INNER_WILDCARD
         if not regex:  # The pattern starts with this placeholder.
-            regex = (_FIRST_VALUE if key else "^(.*?)") + literal
+            regex = (_FIRST_VALUE if key else _FIRST_WILDCARD) + literal
         elif position < len(keys):
             # The literal's first occurrence leaves most text for the rest, so do not backtrack.
             regex += f"(?>{group}{literal})"
@@ -216,6 +252,20 @@ def _body_regex(literals: list[str], keys: list[str], *, takes_rest: bool) -> st
         else:
             regex += _LAST_VALUE
     return regex
+
+
+def _literal_regex(literal: str) -> str:
+    """Match `literal`, with any amount of white space where it has some."""
+    return r"\s+".join(map(re.escape, re.split(r"\s+", literal)))
+
+
+def _at_word_start(regex: str) -> str:
+    """Keep a regex that starts with a letter or digit from matching within a word."""
+    if not re.match(r"\w", regex):
+        return regex
+    # `re` scans quickly only if a letter comes first, with explicit cases as in `[sS]`.
+    letter, rest = regex[0], regex[1:]
+    return f"(?-i:[{letter}{letter.swapcase()}]){_STARTED_A_WORD}{rest}"
 
 
 def _phrase_regex(phrase: str) -> str:
@@ -260,7 +310,7 @@ def advise_patterns(files: Sequence[LogFile], names: Counter[str] | None = None)
     ]
 
     def example(event: str) -> str:
-        for verb in _VERBS[event].split("|"):
+        for verb in _VERBS[event]:
             for name in common:
                 if verb in name.lower():
                     return shell_quote(name.replace("*", "{message}", 1))

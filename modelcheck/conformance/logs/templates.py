@@ -71,14 +71,20 @@ class EventMatch(NamedTuple):
     captures: Record
     """The values of the pattern's placeholders, and the name of the event under `event`."""
 
+    def merge_into(self, record: Record) -> None:
+        """Add the event to `record`.  Captures replace the logger's own keys, but pairs do not."""
+        for key, value in self.pairs.items():
+            record.setdefault(key, value)
+        record.update(self.captures)
+
 
 class _Doubts:
     """Collects the signs that the user's patterns take too much or too little."""
 
-    def __init__(self, given: Sequence[Template], declared: Collection[str]) -> None:
-        self._given = given
+    def __init__(self, given: Sequence[Template], varying_keys: Collection[str]) -> None:
+        self._user_templates = given
         self._shapes = {
-            template: Shapes(template.event, template.text, declared) for template in given
+            template: Shapes(template.event, template.text, varying_keys) for template in given
         }
         """For each pattern, how its events differ in their levels, keys and unread text."""
         self._first_tags: dict[tuple[Template, str], str] = {}
@@ -94,21 +100,24 @@ class _Doubts:
         if line.template in self._shapes:
             keys = frozenset(line.fields) - USUAL_KEYS
             # Each process may have a logger of its own, so tags are compared within a file.
-            first_tag = self._first_tags.setdefault((line.template, line.origin.path), line.tag)
-            compared = line.compared_text(first_tag)
-            self._shapes[line.template].add(line.level, keys, compared, line.origin)
+            scope = line.template, line.origin.path
+            first_tag = self._first_tags.setdefault(scope, line.logger_tag)
+            unread = line.unread_text(first_tag)
+            self._shapes[line.template].add(line.level, keys, unread, line.origin)
 
     def note_second_match(self, line: MatchedLine) -> None:
-        if self._second_match or line.unnamed.isspace():
+        if self._second_match or line.uncaptured_text.isspace():
             return
-        if any(template.regex.search(line.unnamed) for template in self._given):
+        if any(template.regex.search(line.uncaptured_text) for template in self._user_templates):
             self._second_match = line.origin
 
     def note_other_line(self, text: str, start: int, origin: Origin, *, has_match: bool) -> None:
         """Record a line without an event, if it has a rejected match or the words of a pattern."""
         message = text[start:]
-        check_near_miss(self._given, message, origin)
-        similar = [template for template in self._given if template.near.search(text.lower())]
+        check_near_miss(self._user_templates, message, origin)
+        similar = [
+            template for template in self._user_templates if template.near.search(text.lower())
+        ]
         if similar or has_match:
             # The words may be in what looks like a prefix, as in `processed: 7`.
             is_in_message = all(template.near.search(message.lower()) for template in similar)
@@ -140,15 +149,17 @@ class EventNamer:
         patterns: Mapping[str, Sequence[str]],
         message_key: str,
         ignored: Collection[str],
-        declared: Collection[str],
+        varying_keys: Collection[str],
     ) -> None:
         """Compile the `patterns` of each event.  An event without any is found by its own name.
 
-        `ignored` are the globs of `--ignore`, and `declared` the keys in which matches may differ.
+        `ignored` are the globs of `--ignore`, and matches may differ in the `varying_keys`.
         """
         self.line_event = next((event for event in EVENTS if WHOLE_LINE in patterns[event]), None)
         """The event of every line that no other pattern takes."""
-        self._named = {event for event in EVENTS if patterns[event] or self.line_event}
+        self._events_without_default = {
+            event for event in EVENTS if patterns[event] or self.line_event
+        }
         """The events that only the user's patterns can give."""
         given = [
             compile_pattern(event, text)
@@ -156,17 +167,26 @@ class EventNamer:
             for text in patterns[event]
             if text != WHOLE_LINE
         ]
-        defaults = [compile_pattern(event, event) for event in EVENTS if event not in self._named]
-        self._given = given
+        defaults = [
+            compile_pattern(event, event)
+            for event in EVENTS
+            if event not in self._events_without_default
+        ]
+        self._user_templates = given
         """The user's own templates.  Only these must match, and have near misses and `Shapes`."""
-        self._templates = given + defaults
+        self._all_templates = given + defaults
         self.has_only_names = not any(template.keys for template in given)
         """Whether no pattern has a placeholder, so that they may name the calls of a history."""
         self.searches = [template.search for template in given]
         """A search for each of the user's patterns, to tell which files of a folder are logs."""
+
+        # Each of these keeps its own state, and none reads that of another.
         self._ignores = Ignores(ignored)
-        self._ids = IdCheck(message_key, self._templates)
+        """Skips the lines that `--ignore` matches."""
+        self._ids = IdCheck(message_key, self._all_templates)
+        """Rejects an ID that seems cut short, as the `eu` of `got eu 7`."""
         self._contexts = Contexts()
+        """Rejects a match with other words around it than the first had, as `got 8 too late`."""
         self._event_keys: dict[tuple[str, str], str] = {}
         """For a path and an event, the key of the records in which it is found."""
         self.discarded: dict[Origin, Mapping[str, str]] = {}
@@ -175,7 +195,8 @@ class EventNamer:
         `diagnosis.py` reads it as `Extractor.discarded`, to notice IDs that were cut short.
         """
         self.unmatched = UnmatchedPatterns(given)
-        self._doubts = _Doubts(given, declared)
+        """Rejects a pattern without events.  Its `note_` methods only word that error."""
+        self._doubts = _Doubts(given, varying_keys)
 
     def finish(self, files: Sequence[LogFile]) -> None:
         """Record what the patterns assumed.  Raises: `ConfigError` if one found no event."""
@@ -196,28 +217,36 @@ class EventNamer:
             plain = COLOUR.sub("", line)
             for template, match in self.search(plain)[:1]:
                 self.unmatched.note_sighting(template, file.path, number, plain)
-                before = plain[: match.start()]
                 if is_source_code(match):
                     continue
                 if '":' in template.text:  # It spells out JSON's syntax, so it is in no value.
                     in_text[number] = plain
                 elif plain.startswith('{"'):
                     in_json += 1
-                elif before.count('"') % 2 == 1 or before.endswith(("=", "='", ",", ";")):
-                    in_values += 1  # It is quoted, or starts a value of logfmt or a cell of CSV.
+                elif _is_in_value(match):
+                    in_values += 1
                 else:
                     in_text[number] = plain
         if self.line_event or len(in_text) > in_values + in_json:
             return True
-        for number, line in in_text.items():  # The reader of JSON would skip these.
-            if in_json and self.match(line, prefix_end(line), number, file):
+        if in_json:
+            self._reject_events_in_text(in_text, file)
+        return False
+
+    def _reject_events_in_text(self, lines: Mapping[int, str], file: LogFile) -> None:
+        """Raise `ConfigError` for an event in `lines`, which the reader of JSON would skip."""
+        for number, line in lines.items():
+            if self.match(line, prefix_end(line), number, file):
                 problem = "a pattern matches a line of plain text among lines of JSON"
                 advice = "log all events in one format, or skip the line with --ignore '*WORDS*'"
                 raise line_error(problem, advice, Origin(file.path, number))
-        return False
 
     def name_record(self, record: Record, number: int, file: LogFile, key: str | None) -> None:
-        """Set the `event` of a structured record, from `key` or else from the usual keys."""
+        """Set the `event` of a structured record, from `key` or else from the usual keys.
+
+        `{"msg": "got 7 n=2"}` becomes `{"n": "2", "message": "7", "event": "deliver"}` in place.
+        Since `msg` is then gone, `file` is told that it was there, and that it gave the event.
+        """
         if key == "MESSAGE" and isinstance(record.get(key), list):
             # `journalctl -o json` writes coloured text as an array of bytes.
             with suppress(TypeError, ValueError):
@@ -234,32 +263,38 @@ class EventNamer:
             text = COLOUR.sub("", record[candidate])
             if matched := self.match(text, start=0, number=number, file=file, record=record):
                 event = matched.captures["event"]
-                if event not in self._named and candidate != present[0]:
+                is_default_name = event not in self._events_without_default
+                if is_default_name and candidate != present[0]:
                     # A default name counts only in the first key that is present.  In `event=failed
                     # action=deliver`, it is an argument of another event.
                     continue
-                other = self._event_keys.setdefault((file.path, event), candidate)
-                if other != candidate:
-                    problem = f"`--{event}` matches both the key `{other}` and `{candidate}`"
-                    advice = f"say which is the event, as in `--event-key {other}`"
-                    raise line_error(problem, advice, Origin(file.path, number))
+                self._check_one_key(event, candidate, file.path, number)
                 del record[candidate]
-                # Pairs in the message do not replace the logger's own keys, but captures do.
-                record |= matched.pairs | record | matched.captures
+                matched.merge_into(record)
                 return
         record["event"] = self.other_event(record.pop(present[0]))
+
+    def _check_one_key(self, event: str, key: str, path: str, number: int) -> None:
+        """Raise `ConfigError` if an earlier record of the file had `event` in another key."""
+        first_key = self._event_keys.setdefault((path, event), key)
+        if first_key != key:
+            problem = f"`--{event}` matches both the key `{first_key}` and `{key}`"
+            advice = f"say which is the event, as in `--event-key {first_key}`"
+            raise line_error(problem, advice, Origin(path, number))
 
     def other_event(self, message: str) -> str:
         """Name a message that no pattern takes, so that it is not read as an event after all."""
         # Extraction takes any entry named `deliver` for a delivery, whatever the patterns say.
-        if message.strip().lower() in self._named:
+        if message.strip().lower() in self._events_without_default:
             return f"unselected {message}"
         return event_name(message)
 
     def search(self, text: str) -> list[tuple[Template, re.Match[str]]]:
         """Return the first match of each template, the leftmost and then the longest first."""
         hits = [
-            (template, match) for template in self._templates if (match := template.search(text))
+            (template, match)
+            for template in self._all_templates
+            if (match := template.search(text))
         ]
         if len(hits) > 1:  # This runs for every line, and few have several.
             hits.sort(key=_precedence)
@@ -280,12 +315,13 @@ class EventNamer:
             return None
         fields = record or {}
         for template, match in hits:
+            # A rejected match, as in `not got 7`, leaves the line to the next pattern.
             if reason := rejection(template, match, start, is_record=record is not None):
                 self.unmatched.note_rejection(template, origin, reason)
                 continue
             line = MatchedLine(template, match, start, origin, file, fields, self._ids.key)
             self._doubts.note_second_match(line)  # Skipping one event must not hide another.
-            if self._ignores.skip_event(line, fields, is_given=template in self._given):
+            if self._ignores.skip_event(line, fields, is_given=template in self._user_templates):
                 return None
             self._check(line)
             self._record_event(line, start, file)
@@ -297,7 +333,10 @@ class EventNamer:
         return None
 
     def _check(self, line: MatchedLine) -> None:
-        """Raise `ConfigError` if the line may not be the event, or its ID may be misread."""
+        """Raise `ConfigError` if the line may not be the event, or its ID may be misread.
+
+        The checks are independent.  Their order decides only which error the user sees first.
+        """
         self._ids.check_captures(line)
         self._contexts.add(line)
         if line.template.event == "deliver":
@@ -313,6 +352,13 @@ class EventNamer:
             file.infer("a process is seen only if a line of it matches a pattern")
 
 
+def _is_in_value(match: re.Match[str]) -> bool:
+    """Return whether a match is quoted, or starts a value of logfmt or a cell of CSV."""
+    before = match.string[: match.start()]
+    is_quoted = before.count('"') % 2 == 1
+    return is_quoted or before.endswith(("=", "='", ",", ";"))
+
+
 def _event_match(line: MatchedLine, message_key: str) -> EventMatch:
     captures = line.captures
     if line.identifier:
@@ -320,7 +366,7 @@ def _event_match(line: MatchedLine, message_key: str) -> EventMatch:
     # `untyped` marks text such as `7`, which may equal the number 7 in a file of JSON.
     values: Record = {key: untyped(unquoted(value)) for key, value in captures.items()}
     values["event"] = line.template.event
-    return EventMatch(line.begin, line.pairs, values)
+    return EventMatch(line.message_start, line.arguments, values)
 
 
 def _precedence(hit: tuple[Template, re.Match[str]]) -> tuple[int, int]:
