@@ -16,7 +16,7 @@ from modelcheck.crosscheck.unwinding import Unwinding
 from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
-from modelcheck.lang.defaults import find_sentinels, unique_members
+from modelcheck.lang.defaults import find_sentinels, parts_to_copy
 from modelcheck.lang.intrinsics import LazySubsets, Run, current_run
 from modelcheck.lang.lazy_choices import LAZY_GLOBALS
 from modelcheck.lang.marks import MARK, Mark, Role
@@ -133,10 +133,11 @@ class LiveModule:
             id(obj): obj for obj in self.constants if type(obj).__eq__ is object.__eq__
         }
         if spec.is_python_tier:
+            shared = find_sentinels(self.cls, copied)
             for name in copied:
-                for key in unique_members(getattr(self.cls, name, None)):
+                for key in parts_to_copy(getattr(self.cls, name, None), shared):
                     self.sentinels.pop(key, None)
-            self.sentinels |= find_sentinels(self.cls, copied)
+            self.sentinels |= shared
         classes = [obj for obj in objects if isinstance(obj, type)]
         nested = [obj for cls in classes for obj in vars(cls).values() if isinstance(obj, type)]
         self.classes = _by_unique_name({*classes, *nested})

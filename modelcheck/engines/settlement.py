@@ -5,8 +5,7 @@ verdict `violated` needs a trace that the spec's class has replayed, and a time 
 come between the two.  The engines share this module so that no violation is lost in that gap.
 
 A search first states its result without traces, in which each violation is *unconfirmed*:
-inconclusive, with the depth of its hit.  Replays may then run for an *overtime* after the limit
-(`limits.py`).  Two rules hold throughout:
+inconclusive, with the depth of its hit.  Two rules hold throughout:
 
 - No step drops a violation, confirmed or not, so the result can be reported at any moment.
 - If a replay is cut short, every `holds` is withdrawn, since the search has not been validated.
@@ -14,6 +13,11 @@ inconclusive, with the depth of its hit.  Replays may then run for an *overtime*
 For example, a search hits `safe` at depth 7 just before `--time` expires.  `Settlement` passes the
 unconfirmed result to `Options.on_violation`, replays the seven steps in the overtime, and passes on
 the result with `safe` violated.  After a second Ctrl-C, `safe` would stay unconfirmed at depth 7.
+
+A `Deadline` (`limits.py`) gives a replay extra time, and then raises one of `STOP_EXCEPTIONS`:
+
+    a violation   `run_past_limit`          the *overtime*: `OVERTIME_S`, or until a second Ctrl-C
+    the covers    `run_with_grace_period`   a moment; a few seconds if the search has finished
 
 The tests are in `tests/verdicts/test_settled_verdicts.py`.
 """
@@ -45,6 +49,7 @@ def confirm_violation(
     """Return the counterexample to `name`, or an unconfirmed verdict if the overtime ends first.
 
     Requires: no enclosing `Deadline.run_with_limits`, which would end the replay at the limit.
+    `test_a_violation_survives_a_limit_in_its_replay_and_in_any_later_phase` checks that of engines.
     """
 
     def announce_overtime() -> bool:
@@ -55,8 +60,10 @@ def confirm_violation(
                 f"a violation of `{name}` was found; replaying it takes up to"
                 f" {limits.OVERTIME_S:.0f} s past the limit, or until a second Ctrl-C"
             )
-            # This report only carries the note, so its counts and its time are zero.
-            deadline.report(lambda _: Progress(0, 0, 0, 0, 0.0, note))
+            progress = Progress(
+                distinct=0, generated=0, frontier=0, depth=0, seconds=0.0, note=note
+            )
+            deadline.report(lambda _: progress)
         return is_over
 
     def work() -> Violated:
@@ -83,10 +90,17 @@ def keep_violations(
     """
     violated = tuple(claim for claim in claims if claim.has_violation)
     if violated and options.on_violation is not None:
-        method, counts = verdicts.Method.EXHAUSTIVE, counts or verdicts.Statistics(0, 0, 0)
-        is_complete, stopped = False, verdicts.Reason.TIME
-        # The result has no covers, counts of actions or assumptions.
-        options.on_violation(Result(method, counts, is_complete, stopped, violated, (), (), ()))
+        result = Result(
+            method=verdicts.Method.EXHAUSTIVE,
+            statistics=counts or verdicts.Statistics(distinct=0, generated=0, depth=0),
+            complete=False,
+            stopped=verdicts.Reason.TIME,
+            properties=violated,
+            covers=(),
+            actions=(),
+            assumptions=(),
+        )
+        options.on_violation(result)
 
 
 @dataclass
@@ -98,12 +112,8 @@ class Settlement:
     """
 
     deadline: Deadline
-    keep: Callable[[Result], None] | None = None
-    """`Options.on_violation`, which is given the result before and after new replays.
-
-    It saves the result for the case that this process is killed.  The second call is made only if
-    all violations are confirmed.  It may cross-check their traces, so it runs in the overtime too.
-    """
+    on_violation: Callable[[Result], None] | None = None
+    """Saves a result, for the case that this process is killed, and may cross-check its traces."""
     _verdicts: dict[tuple[str, int], Violated | Inconclusive] = field(
         default_factory=dict[tuple[str, int], Violated | Inconclusive]
     )
@@ -126,9 +136,9 @@ class Settlement:
 
         pending = [entry for entry in hits.by_name.values() if entry.hit.name in result.unconfirmed]
         has_new = any((entry.hit.name, entry.depth) not in self._verdicts for entry in pending)
-        keep = self.keep if has_new else None
-        if keep is not None:
-            keep(result)
+        save = self.on_violation if has_new else None
+        if save is not None:
+            save(result)  # A kill during the replays then still reports the unconfirmed violations.
         for located in sorted(pending, key=lambda located: located.depth):
             name, depth = key = located.hit.name, located.depth
             if key not in self._verdicts:
@@ -137,9 +147,11 @@ class Settlement:
             result = result.with_verdict(name, self._verdicts[key])
         if unconfirmed := [*result.unconfirmed.values()]:
             return verdicts.withdraw(result, unconfirmed[0].reason)
-        if keep is not None:
+        if save is not None:
+            # Now there are traces to cross-check, which runs the spec and so needs the overtime.
+            # If that ends first, the replayed violations still stand.
             with suppress(*STOP_EXCEPTIONS):
-                self.deadline.run_past_limit(partial(keep, result))
+                self.deadline.run_past_limit(partial(save, result))
         return result
 
     def with_traces(
@@ -160,8 +172,11 @@ class Settlement:
             return result
         try:
             self.deadline.begin_phase("replaying the covers")
-            # The grace period is added to a copy, so that advice does not get it.
-            witnesses = replace(self.deadline).run_with_grace_period(
+            # A grace period moves the expiry of its deadline.  This copy has its own expiry, which
+            # is plain numbers, so that the work after the covers does not get the extra time.
+            cover_deadline = replace(self.deadline)
+            # After a finished search, only these replays stand between it and its `holds`.
+            witnesses = cover_deadline.run_with_grace_period(
                 lambda: [*map(replay_hit, reached)], is_decisive=result.is_search_finished
             )
         except STOP_EXCEPTIONS as error:
@@ -187,7 +202,8 @@ def conclude(result: Result, deadline: Deadline) -> Result:
 
     *Advice* is the optional analysis that follows the verdicts, on a budget (`AdviceBudget`).
     """
-    if result.violations:  # The caller may translate their traces.
+    if result.violations:
+        # The caller may yet translate their traces, so the supervisor must not kill this process.
         deadline.allow_overtime()
     budget = deadline.advice
     for advice, reason in budget.cut_short.items():

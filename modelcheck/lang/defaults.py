@@ -16,15 +16,15 @@ other than through a field. `find_sentinels` walks the object graph twice. From 
 reaches both markers. From the class's code, through the globals that this names, it reaches only
 `EMPTY`. So `copy_default` makes a new list and a new second marker, and keeps `EMPTY`.
 
-Both kinds of error change the meaning of a spec: a missed sentinel makes `is` false, and a false
-one is shared by all instances. The walks use `gc.get_referents` and key objects by `id`, since the
-user's objects may be unhashable, or define their own iteration and equality.
+The walks use `gc.get_referents` and key objects by `id`, since the user's objects may be
+unhashable, or define their own iteration and equality.  `tests/verdicts/test_library_state.py` has
+a test for each way in which they could go wrong:
 
-`named_globals`, which gives the edges from code to globals, also tells the Python tier which
-globals to watch (`engines/python/tier/globals_snapshot.py`). If it misses one, a step can change
-that global unnoticed, and a claim may wrongly hold.
+    a missed sentinel makes `is` false           test_a_sentinel_keeps_its_identity
+    a false sentinel is shared by all instances  test_a_default_copies_the_data_of_a_library
+    `named_globals` misses a global              test_a_global_that_is_no_cache_is_rejected
 
-Tests: `tests/verdicts/test_library_state.py`, and `tests/verdicts/test_default_factories.py`.
+Factories are tested in `tests/verdicts/test_default_factories.py`.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
 from enum import Enum
+from functools import partial
 from opcode import opmap
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
@@ -83,15 +84,20 @@ def code_words(code: CodeType) -> Iterator[tuple[str, CodeType]]:
 
 
 def named_globals(
-    function: FunctionType, others: Iterable[Mapping[str, Any]] = ()
+    function: FunctionType,
+    others: Iterable[Mapping[str, Any]] = (),
+    *,
+    includes_computed: bool = True,
 ) -> Iterator[tuple[Mapping[str, Any], dict[str, CodeType]]]:
     """Yield each namespace that a function may use, with the variables and the code naming them.
 
     Those are its globals, the `others`, and the modules that it names, apart from Python's own.
     The result is an over-approximation: every name, attribute and string in the function counts
-    as a variable of each namespace that has it.  Unless `others` are given, a namespace in which
-    the function may look up computed names is yielded with all its variables.  The Python tier
-    passes the user's modules as `others`, for a function whose own module it watches whole.
+    as a variable of each namespace that has it.  It must stay one, since `GlobalsSnapshot` uses it
+    to find the globals that a step might change.
+
+    With `includes_computed`, a namespace in which the function may look up a computed name, as in
+    `globals()[key]`, is yielded with all its variables.
     """
     home, words = function.__globals__, dict(code_words(function.__code__))
     pending: list[Mapping[str, Any]] = [home, *others, *_imported_namespaces(function, words)]
@@ -106,7 +112,7 @@ def named_globals(
             may_use_any = bool(words.keys() & {"globals", "modules"})
         else:  # A module of which no variable is named is being passed on to other code.
             may_use_any = not names or bool(words.keys() & {"getattr", "vars"})
-        if may_use_any and not others:
+        if may_use_any and includes_computed:
             names = dict.fromkeys(namespace, function.__code__) | names
         yield namespace, names
 
@@ -152,38 +158,50 @@ def _namespaces(objects: Iterable[Any]) -> list[Mapping[str, Any]]:
 def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
     """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
 
-    They are compared by identity, and code can reach them other than through a field.  The members
-    of a collection that a default takes over whole, as in `nodes = list(NODES)`, are data to copy.
+    They are compared by identity, and code can reach them other than through a field:
+
+        x = [EMPTY]         shared, if a method names `EMPTY`
+        x = [object()]      shared, since a bare object has nothing but its identity
+        x = [Marker()]      copied, since only the field leads to it
+        x = list(NODES)     copied, even if a method names `NODES`: it is *taken over* whole
     """
     defaults = [getattr(owner, name, None) for name in fields]
     parts = _reachable(defaults, _contents)
     candidates = _with_identity(parts)
     if not candidates:
         return {}
-    copied = set[int]().union(*map(_copied_members, defaults))
-
-    def successors(obj: Any) -> Iterable[Any]:  # noqa: ANN401  # any object
-        """Return what code can reach from `obj` without reading one of the `fields`."""
-        if is_annotate_function(obj):  # Its closure has the class's namespace, with the defaults.
-            return ()
-        if is_a(obj, FunctionType):
-            return _used_by(obj)
-        if is_a(obj, type) and not (is_standard(obj) or _is_checker(obj.__module__)):
-            attributes = _attributes(obj)
-            skipped = fields if is_spec_class(obj) else ()
-            return [*map(attributes.get, attributes.keys() - skipped), *obj.__bases__]
-        members = {*map(id, _members(obj))}
-        is_taken_over_whole = bool(members) and members <= copied
-        return () if is_taken_over_whole else _contents(obj)
-
+    member_ids = set[int]().union(*map(_copied_members, defaults))
     # The classes and functions within the defaults are code too.  But a closure is part of its
     # default, so what it captures is not thereby a sentinel.
-    roots = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
-    seen_by_code = _reachable([owner, *roots], successors)
-    # A bare `object()` has nothing but its identity, so it is always a sentinel.
+    code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
+    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
+    seen_by_code = _reachable([owner, *code], successors)
     return {
         key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
     }
+
+
+def _visible_to_code(
+    obj: Any,  # noqa: ANN401  # any object
+    fields: Collection[str],
+    member_ids: set[int],
+) -> Iterable[Any]:
+    """Return what code can reach from `obj` in one step, without reading one of the `fields`.
+
+    `member_ids` has the `_copied_members` of their defaults.
+    """
+    if is_annotate_function(obj):  # Its closure has the class's namespace, with the defaults.
+        return ()
+    if is_a(obj, FunctionType):
+        return _used_by(obj)
+    is_user_class = is_a(obj, type) and not (is_standard(obj) or _is_checker(obj.__module__))
+    if is_user_class:
+        attributes = _attributes(obj)
+        skipped = fields if is_spec_class(obj) else ()
+        return [*map(attributes.get, attributes.keys() - skipped), *obj.__bases__]
+    members = {*map(id, _members(obj))}
+    is_taken_over_whole = bool(members) and members <= member_ids
+    return () if is_taken_over_whole else _contents(obj)
 
 
 def _used_by(function: FunctionType) -> list[object]:
@@ -224,14 +242,14 @@ def _copied_members(default: object) -> dict[int, object]:
     return {id(member): member for member in members}
 
 
-def unique_members(default: object) -> set[int]:
+def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:
     """Return the `id`s of a mutable collection's instances and their parts without `__eq__`.
 
     These are the objects to copy with a default such as `list(NODES)`, although a global holds them
-    too.  Callers must exempt those that `find_sentinels` returns.
+    too.  The `sentinels`, from `find_sentinels`, are left out.
     """
     parts = _reachable([*_copied_members(default).values()], _contents)
-    return _with_identity(parts)
+    return _with_identity(parts) - sentinels.keys()
 
 
 def _contents(obj: object) -> Iterable[Any]:

@@ -21,14 +21,15 @@ each block it reports the *dead end*: the final statements that never ran.
 A statement that some reachable state runs must never be reported. An unset flag shows that it did
 not run, except in three cases, in which nothing is reported:
 
-- The expansion of a process has moved or dropped the probe: `CallGraph.may_lack_probe`.
+- The expansion of a process has moved or dropped the probe: `Exemptions.may_lack_probe`.
 - Compiled code evaluates a construct differently, so it may lack a witness: `_Walk._is_inexact`.
 - Such a construct or a claim calls the function, in a native search: `_Finder._unwitnessed`.
 
 A finding is *implied* if another finding, or the report's row "never taken", explains it. It stays
 in the result, but the row "never ran" leaves it out. No verdict depends on this module.
 
-Tests: `tests/verdicts/test_dead_code.py`.
+Tests: in `tests/verdicts/test_dead_code.py`, mark lines with `# dead` in a new entry of `CASES`.
+`test_exactly_the_dead_lines_are_reported` then checks it on each engine.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.runner.cross_check import silenced
-from modelcheck.runner.dead_code.call_graph import CallGraph, Definition, line_range
+from modelcheck.runner.dead_code.call_graph import CallGraph, Definition, Exemptions, line_range
 from modelcheck.runner.dead_code.switches import Switches, mentioned_names
 from modelcheck.runner.drivers.searched import Searched
 from modelcheck.semantics.results.verdict import Advice, DeadCode, Limits, Result
@@ -58,7 +59,10 @@ _GUARDS: Final = frozenset({"require", "oneof"})
 _ASSERTIONS: Final = frozenset({"AssertionError", "NotImplementedError", "assert_never", "fail"})
 """The names that mark a statement as meant to be unreachable."""
 _INEXACT_CALLS: Final = frozenset({"any", "all", "next", "print", "debug", "info", "warning"})
-"""Compiled code evaluates their arguments in another order, or not at all."""
+"""Compiled code evaluates their arguments in another order, or not at all.
+
+A name too many only loses findings, so add one in doubt.
+"""
 
 
 def with_dead_code(spec: LoadedSpec, result: Result, searched: Searched, limits: Limits) -> Result:
@@ -81,7 +85,9 @@ def with_dead_code(spec: LoadedSpec, result: Result, searched: Searched, limits:
         return dead
 
     deadline = Deadline.start(limits)
-    with suppress(Exception), silenced():  # A note must not lose the verdicts.
+    # A bug here must not lose the verdicts.  It gives no findings, which fails the tests; call
+    # `find()` outside this block to see its traceback.
+    with suppress(Exception), silenced():
         result = replace(result, dead_code=deadline.advise(Advice.DEAD_CODE, find) or ())
     if deadline.advice.stopped is not None:
         return result.without_advice(Advice.DEAD_CODE, deadline.advice.stopped)
@@ -132,6 +138,7 @@ class _Finder:
 
     def __init__(self, spec: LoadedSpec, result: Result) -> None:
         self._spec, self._graph = spec, CallGraph(spec, result)
+        self._exemptions = Exemptions(self._graph, spec, result)
         self._unwitnessed = set(self._graph.entry_points)
         """The names of code that may run natively without leaving a witness.  It only grows."""
 
@@ -140,70 +147,83 @@ class _Finder:
         graph, coverage = self._graph, _Coverage(self._spec)
         if coverage.is_complete:
             return ()
-        walker = _Walk(graph, coverage)
+        walker = _Walk(graph, self._exemptions, coverage)
+        walker.visit_reachable()
         self._unwitnessed |= walker.inexact_names
-        findings = walker.findings(graph.closure(self._unwitnessed if graph.is_native else ()))
+        uncertain = graph.closure(self._unwitnessed if graph.is_native else ())
+        findings = walker.findings(uncertain)
         return tuple(sorted(findings, key=lambda dead: (dead.source.path, dead.line)))
 
 
 class _Walk:
-    """The dead ends that the actions can reach, for one snapshot. The constructor finds them."""
+    """Collects the dead ends that the actions can reach, for one snapshot of the flags.
 
-    def __init__(self, graph: CallGraph, coverage: _Coverage) -> None:
-        self._graph, self._coverage = graph, coverage
+    A dead end is *whole* if it is the entire body of its function.  It is implied in three cases:
+
+    1. It is in an action that was never taken.
+    2. It is whole, and the function is named only by code whose own finding explains it.
+    3. It is a single statement that names a function that is dead as a whole.
+    """
+
+    def __init__(self, graph: CallGraph, exemptions: Exemptions, coverage: _Coverage) -> None:
+        self._graph, self._exemptions, self._coverage = graph, exemptions, coverage
         self._dead: list[_DeadEnd] = []
         self._pending = [*graph.roots]
         self._named: set[str] = set()
         """The names whose definitions have been added to `_pending`."""
-        self._named_by_live: set[str] = set()
-        """Those of them that occur in code that has run, or in a dead end within such code."""
+        self._reportable: set[str] = set()
+        """Those to which case 2 does not apply: live code names them, or a dead end within it."""
         self.inexact_names: set[str] = set()
         """The names within the nodes for which `_is_inexact` holds."""
-        self._visit_reachable()
 
-    def _visit_reachable(self) -> None:
-        graph = self._graph
-        self._follow(graph.callbacks, is_live=True)
+    def visit_reachable(self) -> None:
+        """Visit the actions, the callbacks of components, and all that they name, transitively."""
+        exemptions = self._exemptions
+        self._follow(self._graph.callbacks, reports_callees=True)
         for definition in self._pending:  # `_follow` extends it
             if not isinstance(function := definition.node, ast.FunctionDef):
-                self._follow(definition.names, is_live=True)  # perhaps a table of handlers
-            elif self._coverage.has_run(definition, function) or graph.is_in_model(definition):
-                self._visit(definition, graph.switches(definition), function.body)
+                self._follow(definition.names, reports_callees=True)  # perhaps a table of handlers
+            elif self._coverage.has_run(definition, function) or exemptions.is_in_model(definition):
+                self._visit(definition, exemptions.switches(definition), function.body)
 
     def findings(self, uncertain: set[ast.stmt]) -> Iterator[DeadCode]:
         """Yield the dead ends outside `uncertain` functions; mark those that another explains."""
         certain = [end for end in self._dead if end.function not in uncertain]
         dead_functions = {end.code.function for end in certain if end.code.is_whole}
         for end in certain:
-            # A dead function stands for its call, and for the helpers that only it calls.
             if end.code.is_whole:
-                is_implied = end.code.function not in self._named_by_live
+                is_implied = end.code.function not in self._reportable  # case 2
             else:
-                is_implied = bool(end.callees & dead_functions)
+                is_implied = bool(end.callees & dead_functions)  # case 3
             yield replace(end.code, is_implied=end.code.is_implied or is_implied)
 
-    def _follow(self, names: set[str], *, is_live: bool) -> None:
-        """Queue the definitions of the names that the walk meets for the first time."""
+    def _follow(self, names: set[str], *, reports_callees: bool) -> None:
+        """Queue the definitions of the names that the walk meets for the first time.
+
+        `reports_callees` says that such a function, if it is dead, is a finding in its own right.
+        """
         for name in names - self._named:
             self._pending += self._graph.definitions.get(name, ())
         self._named |= names
-        if is_live:
-            self._named_by_live |= names
+        if reports_callees:
+            self._reportable |= names
 
     def _visit(self, function: Definition, switches: Switches, block: list[ast.stmt]) -> None:
         """Report the dead end of a block that is not itself within one, and follow its calls."""
         statements = switches.enabled(block)
         start = self._first_dead(function, statements)
         live, dead_end = statements[:start], statements[start:]
-        reports_callees = False  # Whether a dead function that this block calls is a new finding.
+        reports_callees = False
         if dead_end and not _is_assertion(dead_end[0]):
             is_whole = not live and block is vars(function.node)["body"]
             dead = self._add_dead_end(function, dead_end, is_whole=is_whole)
+            # A dead function or an untaken action already explains why its callees are dead.
             reports_callees = not (dead.is_whole or dead.is_implied)
         for statement in live:
             nodes = [*switches.walk(statement)]
-            is_live = reports_callees or self._coverage.has_run(function, statement)
-            self._follow(self._graph.possible_callees(nodes), is_live=is_live)
+            callees = self._graph.possible_callees(nodes)
+            has_run = self._coverage.has_run(function, statement)
+            self._follow(callees, reports_callees=has_run or reports_callees)
             inexact = [node for node in nodes if self._is_inexact(function, node)]
             self.inexact_names |= mentioned_names(walk(*inexact))
             if statement not in inexact:
@@ -217,7 +237,7 @@ class _Walk:
         """Follow the calls of dead statements, to find the functions that only they call."""
         for statement in statements:
             callees = self._graph.possible_callees([*switches.walk(statement)])
-            self._follow(callees, is_live=reports_callees)
+            self._follow(callees, reports_callees=reports_callees)
             for inner in switches.blocks(statement):
                 self._follow_dead_end(switches, switches.enabled(inner), reports_callees=False)
 
@@ -231,7 +251,7 @@ class _Walk:
             line=function.node.lineno if is_whole else first.lineno,
             end_line=last.end_lineno or 0,
             is_whole=is_whole,
-            is_implied=self._graph.has_untaken_action(function),  # The row "never taken" says so.
+            is_implied=self._exemptions.has_untaken_action(function),  # case 1
         )
         callees = mentioned_names(walk(first)) if first is last else set[str]()
         self._dead.append(_DeadEnd(dead, function.node, callees))
@@ -260,9 +280,9 @@ class _Walk:
                 break
             # The engines hoist an action's guards, and evaluate them apart to find its arguments.
             guards = mentioned_names(walk(statement)) & _GUARDS
-            if guards and self._graph.has_untaken_action(definition):
+            if guards and self._exemptions.has_untaken_action(definition):
                 break
             has_unset_flag = False in self._coverage.flags(definition, statement)
-            if has_unset_flag and not self._graph.may_lack_probe(definition, statement):
+            if has_unset_flag and not self._exemptions.may_lack_probe(definition, statement):
                 start = index
         return start

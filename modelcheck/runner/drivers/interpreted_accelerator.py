@@ -15,7 +15,9 @@ its choices with `oneof`, and raises `Disabled` if a guard fails.
 An evaluation error may only mean that the accelerator cannot imitate the Python tier. It must never
 be reported as the spec's, so it raises `HandOver`, after which the tier searches by itself.
 
-Tests: `tests/differential/engines/test_accelerator.py`.
+To hand over more often only costs time, so that is the safe choice in doubt.
+
+Tests: `tests/differential/engines/test_accelerator.py` compares the results with the tier's.
 """
 
 from __future__ import annotations
@@ -62,8 +64,11 @@ HAND_OVERS: Final = (
 def interpreted(accelerator: LoadedSpec) -> Program:
     """Return a program whose steps and claims never run on the class.
 
-    Assumptions are not overridden: the tier evaluates those that are reported. Temporal
-    claims need no override, since `is_interpreted` makes the engine take them from the IR.
+    actions, fairness, most claims   interpreted by an override
+    `@init`, `recoverable` claims    the same, but they hand over if they have a fallible loop
+    temporal claims                  interpreted by the engine, which `is_interpreted` asks for
+    assumptions                      not overridden: the tier evaluates those that are reported
+
     Whoever runs the program must catch `HAND_OVERS`.
     """
     module, program = accelerator.module, build_program(accelerator)
@@ -73,18 +78,22 @@ def interpreted(accelerator: LoadedSpec) -> Program:
         function.name: _as_method(function, accelerator)
         for function in (*module.transition_functions(), *predicates)
     }
-    # In `any(table[k] for k in keys)` over a set, compiled code fails if any key is missing. The
-    # interpreter stops at the first match, and may miss that error. So no verdict may rest on the
-    # interpretation of such a *fallible loop*:
-    # - `@init` and the `recoverable` claims hand over here if they have one.
-    # - Any other function runs compiled. If that code leaves it to the interpreter, the search
-    #   lists this in `Result.slowdowns`, for which `TierReplay.adopt` hands over, and the liveness
-    #   check raises one of `HAND_OVERS`.
+    # Other functions may have fallible loops, since they run compiled, which misses no error.
+    # If compiled code leaves one to Python, `TierReplay.adopt` or the liveness check hands over.
     recoverable = (claim.function for claim in claims if claim.kind is ClaimKind.RECOVERABLE)
     for function in (module.init, *recoverable):
-        if any(map(fallible_loops, walk_with_callees(*function.body))):
+        if _has_fallible_loop(function):
             overrides[function.name] = _hand_over
     return replace(program, overrides=overrides, is_interpreted=True)
+
+
+def _has_fallible_loop(function: Function) -> bool:
+    """Return whether the interpreter may miss an error that another order of iteration would meet.
+
+    In `any(table[k] for k in keys)` over a set, compiled code fails if any key is missing, but the
+    interpreter stops at the first match. So no verdict may rest on interpreting such a loop.
+    """
+    return any(map(fallible_loops, walk_with_callees(*function.body)))
 
 
 def _hand_over(*_arguments: object) -> NoReturn:
@@ -104,14 +113,17 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
 
     def method(instance: PyObject, *arguments: PyObject) -> object:
         fields = {} if function is module.init else _current_fields(instance, module)
-        # A step invariant also reads the state before the step.
+        # While the engine evaluates a claim about a step, `previous` is an instance over the state
+        # before that step. At other times it is `None`, or there is no current run.
         previous = getattr(current_run.get(), "previous", None)
         before = None if previous is None else _current_fields(previous, module)
         bound = {
             parameter.name: to_declared_value(argument, parameter.type)
             for parameter, argument in zip(function.parameters, arguments, strict=True)
         }
-        start = environment.Env(fields, bound, before, _EngineChoices(), module=module)
+        start = environment.Env(
+            fields=fields, locals=bound, before=before, choices=_EngineChoices(), module=module
+        )
         try:
             end, completion = evaluation.execute(function.body, start)
         except environment.ActionDisabled:
@@ -134,7 +146,8 @@ def _current_fields(proxy: PyObject, module: Module) -> dict[str, Value]:
     """Like `read_fields`, for the accelerator's own instances, which seldom need converting.
 
     Such an instance is a proxy over a stored state (`engines/python/state_proxies.py`).  It puts
-    whatever was thawed or assigned into its `vars`.  While that is empty, nothing has changed.
+    whatever was thawed or assigned into its `vars`.  While that is empty, nothing has changed, and
+    the stored values serve.  This is only a short cut: `read_fields` would convert them again.
     """
     if vars(proxy):
         return read_fields(proxy, module)

@@ -39,8 +39,16 @@ from modelcheck.runner.drivers.interpreted_accelerator import HandOver, read_fie
 from modelcheck.runner.drivers.searched import NativeSample, Searched
 from modelcheck.runner.drivers.tier_codec import TierCodec
 from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import PropertyResult, Result, Violated
+from modelcheck.semantics.results.verdict import CoverResult, PropertyResult, Result, Violated
 from modelcheck.semantics.trace import Binding, Step, Trace
+
+
+def _may_have_missed_error(result: Result) -> bool:
+    """Return whether compiled code left a step to the interpreter, which may not meet its error.
+
+    Initial states are exempt, since `@init` hands over by itself if it could have such an error.
+    """
+    return any(slowdown.effects != (Effect.INITIAL_STATES,) for slowdown in result.slowdowns)
 
 
 class TierReplay:
@@ -51,32 +59,35 @@ class TierReplay:
 
     def adopt(self, result: Result) -> Result:
         """Return `result` with the tier's traces.  Raises: `HandOver`."""
-        # A slowdown may mean that compiled code left a step to the interpreter, because of an error
-        # that the interpreter does not meet. Initial states are exempt, since `interpreted` makes
-        # `@init` hand over by itself if it could have such an error.
-        if any(slowdown.effects != (Effect.INITIAL_STATES,) for slowdown in result.slowdowns):
+        if _may_have_missed_error(result):
             raise HandOver
+        covers = tuple(map(self._adopt_cover, result.covers))
+        return replace(
+            self._without_compiled_advice(result),
+            properties=tuple(map(self.adopt_claim, result.properties)),
+            covers=covers,
+            assumptions=self._model.check_assumptions(),
+        )
+
+    def _without_compiled_advice(self, result: Result) -> Result:
+        """Drop the warnings that only a compiled spec gets, such as some about vacuous claims.
+
+        Users have recorded the tier's results in manifests, which acceleration must not change.
+        `test_a_generated_spec_has_the_result_of_the_tier` compares the two searches.
+        """
         has_finals = bool(self._accelerator.claims_of_kind(ClaimKind.FINAL))
-        # The accelerator finds kinds of vacuity that the tier does not look for. They are dropped,
-        # or the result would differ from the manifests that users have recorded on the tier.
         untested = tuple(
             entry
             for entry in result.untested
             if not entry.needs_compiled_spec(has_finals=has_finals)
         )
-        covers = [*result.covers]
-        for index, cover in enumerate(covers):
-            if cover.witness is not None:
-                witness, hit = self.replay(cover.witness, ClaimKind.COVER, cover.name)
-                covers[index] = replace(cover, witness=witness, binding=hit.binding)
-        return replace(
-            result,
-            properties=tuple(map(self.adopt_claim, result.properties)),
-            covers=tuple(covers),
-            assumptions=self._model.check_assumptions(),
-            untested=untested,
-            unused_ghosts=(),
-        )
+        return replace(result, untested=untested, unused_ghosts=())
+
+    def _adopt_cover(self, cover: CoverResult) -> CoverResult:
+        if cover.witness is None:
+            return cover
+        witness, hit = self.replay(cover.witness, ClaimKind.COVER, cover.name)
+        return replace(cover, witness=witness, binding=hit.binding)
 
     def adopt_claim(self, claim: PropertyResult) -> PropertyResult:
         """Return `claim` with the tier's counterexample, if it has one.  Raises: `HandOver`."""
@@ -101,8 +112,14 @@ class TierReplay:
             path = self._path(trace)
             # `before` is `None` if the trace has only an initial state.
             *_, before, state = None, *target_states(path)
-            names, is_terminal = frozenset({name}), kind is ClaimKind.DEADLOCK
-            target = TraceTarget(model, (kind, name), trace.depth, names, is_terminal=is_terminal)
+            # The target evaluates this one claim on the class, for the last step and its state.
+            target = TraceTarget(
+                model,
+                key=(kind, name),
+                depth=trace.depth,
+                names=frozenset({name}),
+                is_terminal=kind is ClaimKind.DEADLOCK,
+            )
             if (hit := target.hit_on_step(before, state)) is None:
                 raise HandOver
             return validate_trace(model, Trace(tuple(map(model.to_step, path))), hit)
@@ -117,7 +134,7 @@ class TierReplay:
             evaluator = self._lasso_evaluator(name, violation.binding)
             path = self._path(violation.trace)
             states, trace = target_states(path), Trace(tuple(map(model.to_step, path)))
-            if violation.loop is None:
+            if violation.loop is None:  # A bad prefix: no continuation can satisfy the claim.
                 if evaluator.bad_prefix_length(states) is None:
                     raise HandOver
                 return Violated(trace, violation.binding)
@@ -135,6 +152,7 @@ class TierReplay:
         )
 
     def _lasso_evaluator(self, name: str, binding: Binding) -> LassoEvaluator:
+        """Return what evaluates a temporal claim, with these arguments, on the tier's states."""
         system = self._model.system
         (claim,) = system.program.module.liveness_claims(frozenset({name}))
         for arguments in claim_bindings(claim.head, system.program):
@@ -164,12 +182,23 @@ class TierReplay:
         return tuple(read_fields(self._model.view(state), self._accelerator).values())
 
     def as_searched(self, searched: Searched) -> Searched:
-        """Return a native search as one of the tier, so that the cross-check compares the two."""
-        visited, code = searched.visited, cast("NativeSample", searched.native)
+        """Return a native search as one of the tier, so that the cross-check compares the two.
+
+        The cross-check picks stored states with `sample` and `path_to`, and has a codec turn each
+        into a state of the tier. The codec does that by replaying the path to it, so both functions
+        are replaced by its own, which remember where each state is in the search tree.
+        """
+        native = cast("NativeSample", searched.native)  # Only a search in Python has none.
+        visited = searched.visited
         tree = None if visited is None else visited.tree
-        codec = TierCodec(self._model, code.fallback, tree)
-        if visited is not None and visited.tree is not None:
-            # The codec can decode only the states whose paths it has handed out itself.
-            visited = visited._replace(tree=visited.tree._replace(path_to=codec.path_to))
-        code = replace(code, sample=codec.sample, tier_codec=codec)
-        return Searched(self._model.system, visited, code, searched.close, codec.expand_witnesses)
+        codec = TierCodec(self._model, native.fallback, tree)
+        if visited is not None and tree is not None:
+            remembering_tree = tree._replace(path_to=codec.path_to)
+            visited = visited._replace(tree=remembering_tree)
+        return Searched(
+            system=self._model.system,
+            visited=visited,
+            native=replace(native, sample=codec.sample, tier_codec=codec),
+            close=searched.close,
+            expand_witnesses=codec.expand_witnesses,
+        )

@@ -347,7 +347,7 @@ class GlobalsSnapshot:
             # made-up namespace has `os.environ` watched, although `os` is taken to be constant.
             others = [*self._description.namespaces, {"environ": os.environ, "__name__": home}]
         reached: list[_Reached] = []
-        for namespace, names in named_globals(function, others):
+        for namespace, names in named_globals(function, others, includes_computed=not others):
             module = namespace.get("__name__")
             if not self._watcher.is_watched(module):
                 continue

@@ -26,7 +26,8 @@ by its `id` without looking inside.
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Collection, Hashable, Sequence, Sized
+from collections.abc import Callable, Collection, Generator, Hashable, Sequence, Sized
+from contextlib import contextmanager
 from enum import Enum
 from functools import cache, partial
 from operator import attrgetter, call
@@ -200,6 +201,15 @@ class Heap:
         node = self._add_immutable(obj, (_REFERENCE_RANK, kind, self._last_node + 1))
         self._values[node] = Atom(kind, f"{name} #{node}" if "..." in name else name, node)
         return node
+
+    @contextmanager
+    def unpinned(self, ids: set[int]) -> Generator[None]:
+        """Do not recognise the objects with these `id`s for a while.  Their nodes stay valid."""
+        forgotten = {key: self.by_id.pop(key) for key in ids & self.by_id.keys()}
+        try:
+            yield
+        finally:
+            self.by_id.update(forgotten)
 
     def add_label(self, value: Value, thaw: Callable[[], PyObject]) -> Node:
         """Return a new leaf for an object that is not a tree, which is shown as `value`."""

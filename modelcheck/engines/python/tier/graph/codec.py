@@ -20,12 +20,12 @@ A *shape* (`runtime/structure.py`) is an object's class and the names of its att
 *intern* a value is to keep one object for all that are equal to it.  To *pin* an object is to give
 it a node that stands for that very object, whose contents are then no part of the state.
 
-There are two invariants.  An object with a node never changes, or else `globals_snapshot.py`
-watches it; otherwise a step could change other states.  And a shape with its children has all that
-code can observe of an object; otherwise distinct states merge, which may give a false `holds`.
+An object with a node never changes, or else `Constants` has it watched.  A shape with its children
+has all that code can observe of an object, so that distinct states stay apart.  The tests named
+`..._as_in_cpython` in `tests/verdicts/test_object_graphs.py` compare copies with the originals.
 
-To support a class that is written in C, extend `natives.py`.  The tests are in
-`tests/verdicts/test_object_graphs.py`.
+To support a class that is written in C, extend `natives.py`, and add a line to `HOLDINGS` in those
+tests.  This module then needs no change.
 """
 
 from __future__ import annotations
@@ -79,6 +79,34 @@ class ShortCuts:
         """The classes of tuples that have only items, but need rows as code may apply `is`."""
 
 
+class MemberOrder:
+    """Breaks ties between the members of a set that have equal contents, alike in each copy.
+
+    A member's *position* is its row number in the table from which it was built.  The spec's loops
+    over sets read the same dict, through `by_position` in `runtime/control.py`.
+    """
+
+    def __init__(self, positions: dict[int, tuple[int, PyObject]]) -> None:
+        self._positions = positions
+
+    def record(self, table: Table, objects: list[PyObject], *, keeps_alive: bool) -> None:
+        """Record the position of each member of a set among the `objects` built from a table.
+
+        Without `keeps_alive`, a new object may inherit the `id` and the position of a dead one.
+        That only reorders tied members, which never gives two distinct graphs the same table.
+        """
+        if len(self._positions) > _MAX_POSITIONS:
+            self._positions.clear()
+        for number in chain.from_iterable(map(attrgetter("members"), table)):
+            member = objects[number]
+            self._positions[id(member)] = number, member if keeps_alive else None
+
+    def position(self, member: PyObject) -> int:
+        """Return the recorded position; -1 for an object that has none."""
+        number, _ = self._positions.get(id(member), (-1, None))
+        return number
+
+
 class GraphCodec:
     """What all graphs of a spec share: the interned rows, and what is known about classes."""
 
@@ -88,6 +116,9 @@ class GraphCodec:
         """The one `Row` for each `(shape, *references)`, so that rows compare by identity."""
         self.known_node = heap.by_id.get
         """Returns the node of an interned or pinned object, given its `id`, and else `None`."""
+        self._refuse_stray_component = heap.owner_node
+        """Raises for a spec or component that is held as data, if it has actions or claims."""
+        self.member_order = MemberOrder(heap.control.positions)
         self.short_cuts = ShortCuts()
         self._opaque_nodes: dict[object, Node] = {}
         """The node for each result of `constant_key`."""
@@ -102,26 +133,6 @@ class GraphCodec:
     def node_rank(self, node: Node) -> Place:
         """Return the sort key of a node in the canonical order."""
         return self._heap.rank(node)
-
-    def remember_members(self, table: Table, objects: list[PyObject]) -> None:
-        """Record the row number of each member of a set among the `objects` built from a table.
-
-        Members with equal contents are sorted by it, so that they keep their order in each copy.
-        """
-        positions = self._heap.control.positions
-        if len(positions) > _MAX_POSITIONS:
-            positions.clear()
-        # An entry holds its object, so that the `id` is not reused, unless a weak reference or a
-        # `__del__` would notice.
-        observes_deaths = self.has_weak_references | self._heap.has_finalisers
-        for number in chain.from_iterable(map(attrgetter("members"), table)):
-            member = objects[number]
-            positions[id(member)] = number, None if observes_deaths else member
-
-    def earlier_number(self, member: PyObject) -> int:
-        """Return the number that `remember_members` has recorded; -1 for a new object."""
-        number, _ = self._heap.control.positions.get(id(member), (-1, None))
-        return number
 
     def node(self, obj: PyObject, depth: int = 0) -> Node | None:
         """Return the node of an object, which is interned if need be; `None` if it needs a row.
@@ -146,7 +157,7 @@ class GraphCodec:
     def _classify(self, obj: PyObject, depth: int) -> Node | None:
         """Try the kinds in the order of the module's table.  No node is 0."""
         self._constants.discover(type(obj))
-        if key := constant_key(obj):
+        if key := constant_key(obj):  # Only an opaque object has one.
             if key not in self._opaque_nodes:
                 text, _ = key
                 self._opaque_nodes[key] = self._heap.pin(obj, text)
@@ -181,29 +192,29 @@ class GraphCodec:
         """Record the class of a shape, if `_value_node` would refuse all its instances."""
         if not shape.is_frozen and shape.cls not in _SOMETIMES_CONSTANT:
             self.short_cuts.mutable_classes.add(shape.cls)
-        if shape.base is tuple and not (is_value or shape.cls.__dictoffset__):
+        has_only_items = shape.base is tuple and not shape.cls.__dictoffset__
+        if has_only_items and not is_value:
             self.short_cuts.tuple_shapes[shape.cls] = shape
 
     def decompose(self, obj: PyObject) -> tuple[Shape, list[PyObject]]:
         """Return the shape and the children of an object.  Raises: `UnsupportedObject`.
 
-        It may set `has_weak_references` and the heap's `has_finalisers`, which are never cleared.
+        It also notes what it has met, in `has_weak_references`, the heap's `has_finalisers` and
+        `short_cuts`.  These only grow, so it is harmless to decompose an object again.
         """
         cls = type(obj)
         if shape := self.short_cuts.tuple_shapes.get(cls):
             return shape, [*tuple.__iter__(obj)]
-        if native := decompose_native(obj):
+        if native := decompose_native(obj):  # A class that is written in C, such as `partial`.
             self.has_weak_references |= issubclass(cls, WEAK_REFERENCES)
             return native
         # A finaliser keeps its callback in a registry of its class, in which a copy has no entry.
         if cls is weakref.finalize:
             raise UnsupportedObject(obj)
-        shape, children = self._heap.decompose(obj)
+        shape, children = self._heap.decompose(obj)  # Its items, and then its attributes.
         self._heap.has_finalisers |= shape.has_finaliser
         if issubclass(cls, (Spec, Component)):
-            # This is called only for its check: it refuses a spec or a component that is held as
-            # data but has actions or claims, which would be ignored.
-            self._heap.owner_node(obj)
+            self._refuse_stray_component(obj)
         elif cls is FunctionType:
             # Each step of a process has new cells for its locals, so a stored closure over one
             # would miss later assignments.

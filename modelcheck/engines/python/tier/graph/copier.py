@@ -15,14 +15,15 @@ The invariant is that a step behaves on a copy as it would on the original objec
 not, `flatten` or `check_new_state` raises `Unfreezable`, as with "`self.a[0]` is a lock that is
 still held when the step ends".
 
-The tests are in `tests/verdicts/test_object_graphs.py`.
+The tests are in `tests/verdicts/test_object_graphs.py`.  For a new refusal, add a case to
+`test_a_refusal_names_the_place`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final, NoReturn
+from typing import Final
 
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier import errors
@@ -53,6 +54,9 @@ class GraphCopier:
 
     There is a layout for each owner and a slot for each field.  `processes` has the indexes of the
     fields that hold the saved locals of processes.  The running instance is `heap.root`.
+
+    What is not copied is kept elsewhere: `heap` has the immutable values that all states share, and
+    `snapshot` has the objects that modules and classes hold.  `codec` recognises both kinds.
     """
 
     def __init__(
@@ -98,22 +102,26 @@ class GraphCopier:
     ) -> Numbering:
         """Return the numbering of `roots`, which have these names.  Raises: `Unfreezable`."""
         numbering = Numbering(self.codec, owners, roots)
-        if failures := numbering.failures + numbering.shared_namespaces(self._snapshot.held):
+        global_ids = self._snapshot.held
+        if failures := numbering.failures + numbering.shared_namespaces(global_ids):
             number, error = failures[0]
             places = Places(self._heap, numbering.table, self._owner_names[: len(owners)], names)
-            self._refuse(numbering.objects[number], error, f"`{places.names[number]}`", owners)
-        # The heap sets this flag when it interns a new integer that looks like an `id`.
+            culprit = numbering.objects[number]
+            self._refuse_saved_local(culprit, error, owners)
+            raise self._refusal(culprit, error, places.names[number])
         if self._heap.has_new_address:
-            self._heap.has_new_address = False
-            refuse_stored_address(zip(roots, names, strict=True), self._heap.by_id)
+            self._check_addresses(roots, names)
         return numbering
 
     def build(self, table: Table, owners: list[PyObject]) -> list[PyObject]:
-        """Return the roots of a new copy of a table."""
+        """Return the roots of a new copy of a table, whose sets iterate alike in every copy."""
         builder = GraphBuilder(self._heap, table, owners)
         roots = builder.build()
-        self.codec.remember_members(table, builder.objects)
-        # Code that is not instrumented sees the real order of a set, which must be repeatable.
+        # The spec's own loops sort a set, and break ties by this record.  It must not keep the
+        # members alive if a weak reference or a `__del__` would notice.
+        observes_deaths = self.codec.has_weak_references | self._heap.has_finalisers
+        self.codec.member_order.record(table, builder.objects, keeps_alive=not observes_deaths)
+        # Code that is not instrumented sees CPython's order, which `arrange` makes repeatable.
         for row, obj in zip(table, builder.objects, strict=True):
             if row.shape.base is set and self._snapshot.has_unanalysed_code:
                 self._heap.set_layouts.arrange(obj)
@@ -132,56 +140,76 @@ class GraphCopier:
 
     # Refusals
 
-    def _refuse(
-        self, culprit: PyObject, error: UnsupportedObject, place: str, owners: list[PyObject]
-    ) -> NoReturn:
-        """Raise `Unfreezable` for an object that cannot be stored, with the best advice."""
+    def _refuse_saved_local(
+        self, culprit: PyObject, error: UnsupportedObject, owners: list[PyObject]
+    ) -> None:
+        """Raise `Unfreezable` with the name of a process's local, if one reaches `culprit`."""
         _, fields = self.present_fields(self._heap.root)
-        # If a saved local of a process reaches the object, blame that local.
         for index in self._processes:
             for local, value in self._heap.frames.saved_values(fields[index]):
-                if id(culprit) in Numbering(self.codec, owners, [value]).references:
+                reached_ids = Numbering(self.codec, owners, [value]).references
+                if id(culprit) in reached_ids:
                     raise errors.refusal(error, local, is_local=True)
+
+    def _refusal(
+        self, culprit: PyObject, error: UnsupportedObject, place: str
+    ) -> errors.Unfreezable:
+        """Word the error for an object that cannot be stored, at a place such as `self.a[0]`."""
         if is_a(culprit, LOCKS):
-            problem = f"{place} is a lock that is still held when the step ends"
+            problem = f"`{place}` is a lock that is still held when the step ends"
             hint = "release it in the same step, or assign the attribute a stand-in with a flag"
-            raise errors.Unfreezable(problem, hint)
+            return errors.Unfreezable(problem, hint)
         if isinstance(error, SharedNamespace):
-            problem = f"{place} shares its `__dict__`, which a copy would not"
-            raise errors.Unfreezable(problem, _REPLAY_INPUTS)
-        refusal = errors.refusal(error, place)
-        is_field = place.strip("`") in self.field_names
-        if is_field or type(error) is not UnsupportedObject or is_a(culprit, (Spec, Component)):
-            raise refusal
+            problem = f"`{place}` shares its `__dict__`, which a copy would not"
+            return errors.Unfreezable(problem, _REPLAY_INPUTS)
+        usual = errors.refusal(error, f"`{place}`")
+        has_specific_cause = type(error) is not UnsupportedObject  # such as `MutatedKey`
+        if place in self.field_names or has_specific_cause or is_a(culprit, (Spec, Component)):
+            return usual
+        # The usual hint is to store something else, but a library may have stored this object.
+        problem = usual.args[0]
         hint = f"replace it from the spec with plain data or a stand-in; or {_REPLAY_INPUTS}"
-        raise errors.Unfreezable(refusal.args[0], hint)
+        return errors.Unfreezable(problem, hint)
+
+    def _check_addresses(self, roots: list[PyObject], names: Sequence[str]) -> None:
+        """Refuse a stored `id(obj)`, which is wrong in a copy.  Raises: `Unfreezable`."""
+        # This walk is slow, so it waits until the heap meets another integer that looks like one.
+        self._heap.has_new_address = False
+        never_copied = self._heap.by_id
+        refuse_stored_address(zip(roots, names, strict=True), never_copied)
 
     def check_new_state(self, table: Table) -> None:
         """Make the checks that each distinct state needs only once.  Raises: `Unfreezable`."""
         self._check_limits(table)
+        self._check_hashes(table)
         if self.codec.has_weak_references:
             self._check_weak_references(table)
 
     def _check_weak_references(self, table: Table) -> None:
         """Check that the state keeps every referent alive.  Raises: `Unfreezable`."""
-        if (number := queries.weakly_held(table, self.owner_count, self._heap.parts)) is not None:
+        contents_of_values = self._heap.parts
+        number = queries.weakly_held(table, self.owner_count, contents_of_values)
+        if number is not None:
             place = self.places(table).names[number]
             problem = f"`{place}` is a weak reference to an object that may die at any time"
             hint = "keep that object in a field too; a frozen dataclass also needs `eq=False`"
             raise errors.Unfreezable(problem, hint)
 
     def _check_limits(self, table: Table) -> None:
-        """Check that a new table is not too large, and can be rebuilt.  Raises: `Unfreezable`."""
+        """Check that a new table is neither too large nor too deep.  Raises: `Unfreezable`."""
         hint = "bound what the steps add with `require(...)`, or build a smaller object"
         if len(table) > MAX_OBJECTS:
             problem = f"the state has more than {MAX_OBJECTS:,} objects"
             raise errors.Unfreezable(problem, hint)
-        if (
-            len(table) > MAX_DEPTH
-            and (root := queries.too_deep_root(table, self.owner_count, MAX_DEPTH)) is not None
-        ):
+        if len(table) <= MAX_DEPTH:  # No path is longer than the table.
+            return
+        root = queries.too_deep_root(table, self.owner_count, MAX_DEPTH)
+        if root is not None:
             problem = f"`{self.field_names[root]}` is nested too deeply: over {MAX_DEPTH} levels"
             raise errors.Unfreezable(problem, hint)
+
+    def _check_hashes(self, table: Table) -> None:
+        """Build and discard a copy, to see that its keys can be hashed.  Raises: `Unfreezable`."""
         if any(row.is_hashed for row in table):
             try:
                 self.build(table, self.owners(self._heap.root))

@@ -16,9 +16,9 @@ For example, `self.a = self.b = []` in `@init` gives table 1, and so the state `
 step `self.a.append(0)`, `reset` builds one list and assigns it to both fields.  Afterwards
 `state_after_action` flattens the fields into a new table, and returns `(2, 2)`.
 
-`heap.root` is the instance that is being run.  Methods that are given no instance, such as
-`option_nodes`, take the owners and the fields from it.  Thawing and freezing set it.  A caller that
-returns to an earlier instance must set it back, as `MethodRunner.run_isolated` does.
+`heap.root` is the instance that was last thawed or frozen.  `unordered`, `_by_place` and
+`option_nodes` are given no instance, and use that one.  After a nested run,
+`MethodRunner.run_isolated` sets it back.
 
 The invariant is that equal states have graphs that no step can distinguish.  The tests are in
 `tests/verdicts/test_object_graphs.py`.
@@ -56,6 +56,8 @@ _TRUNCATED_KEY: Final = (9, "")
 """The sort key of all that lies deeper.  It has the form of the heap's keys for references."""
 _CACHED_VALUES: Final = 256
 """For how many tables the values for traces are kept."""
+_NO_TABLE: Final = ABSENT
+"""The number 0, with which the base class fills the state before `@init`.  Its table is empty."""
 _UNSET: Final = object()
 """Stands in a table for an attribute that is not a declared field, and is not set."""
 
@@ -70,6 +72,9 @@ class GraphInstances(PythonTierInstances):
         processes           the positions that hold the saved locals of processes
         heap                an integer *node* for each value that all states share; `pin` adds one
         globals             the objects that modules and classes hold
+        _freeze_object      validates each field, and stores `_freeze_field` of it in a given list
+        writes              a log of changed fields for memoising runs, which is only cleared here
+        _library_counters   finds the `Counter`s whose zero counts a library may see
     """
 
     is_graph = True
@@ -82,23 +87,26 @@ class GraphInstances(PythonTierInstances):
         )
         self._codec = self._copier.codec
         self._labels = OptionLabels(self.heap, self._copier)
-        self._tables: list[Table] = [()]  # No table has the number `ABSENT`.
+        self._tables: list[Table] = [()]
+        """The tables by number, starting with that of `_NO_TABLE`."""
         self._numbers: dict[Table, int] = {}
         """The inverse of `_tables`."""
         self._values = lru_cache(_CACHED_VALUES)(self._field_values)
-        # The base class walks and validates the fields, and would freeze each.  Have it put each
-        # in a tuple instead, which `_slot_objects` unpacks: they must be flattened together.
-        self._freeze_field = lambda obj, _: (obj,)
-        self.heap.keeps_zeros = True  # `_table_of` decides which `Counter`s lose zero counts.
+        self._freeze_field = _box
+        self._configure_heap()
+        if isinstance(cause := description.graph_cause, errors.SharedMutation):
+            self._warn(errors.SharedObject(cause.first, cause.second, span=cause.span))
+
+    def _configure_heap(self) -> None:
+        """Adapt the heap that the base class has made for trees, before any step runs."""
+        self.heap.keeps_zeros = True  # `_delete_zero_counts` decides which `Counter`s lose them.
         self.heap.pin(_UNSET, "<unset>")
         # A copy of the generator behind `random.choice` would escape the guard against randomness.
         self.heap.pin(vars(random)["_inst"], "random")
         self.heap.root = _UNSET  # Constant domains are labelled before there is an instance.
-        # The usual sort key descends without a limit, and would not end on a cycle.
+        # The spec's loops over sets sort by `control.key`.  The usual key would not end on a cycle.
         control: PyObject = self.heap.control
         control.key = self._sort_key
-        if isinstance(cause := description.graph_cause, errors.SharedMutation):
-            self._warn(errors.SharedObject(cause.first, cause.second, span=cause.span))
 
     # Defaults
 
@@ -141,33 +149,38 @@ class GraphInstances(PythonTierInstances):
         boxes: list[PyObject] = [ABSENT] * self.size
         self.heap.root = instance
         self._freeze_object(self._root, instance, boxes)
+        # Only trees need these two logs, which would otherwise grow without end.
         self.writes.clear()
         self.heap.visited.clear()
-        return [box[0] if box else _UNSET for box in boxes]
+        return [_UNSET if box == ABSENT else box[0] for box in boxes]
 
-    def _table_of(self, instance: PyObject) -> Table:
-        """Return the table of an instance, after deleting the zero counts of its bags.
-
-        A *bag* is a `Counter` of the spec's own, in which a count of zero means the same as no
-        entry.  The zeros are deleted from the live objects, which are then flattened again.
-        """
+    def _normalise_and_flatten(self, instance: PyObject) -> Table:
+        """Delete the zero counts of an instance's bags, and return its table."""
         fields, owners = self._slot_objects(instance), self._copier.owners(instance)
         numbering = self._copier.flatten(owners, fields, self._copier.field_names)
         if not numbering.with_zeros:
             return numbering.table
-        # A library's `Counter` is no bag.  Nor is one that only the saved locals of processes hold,
-        # which are in the fields `self.processes`.
+        self._delete_zero_counts(numbering, owners, fields)
+        return self._copier.flatten(owners, fields, self._copier.field_names).table
+
+    def _delete_zero_counts(
+        self, numbering: Numbering, owners: list[PyObject], fields: list[PyObject]
+    ) -> None:
+        """Edit the bags in place.  They are this run's copies, so no stored state changes.
+
+        A *bag* is a `Counter` in which a count of zero means the same as no entry.  A library's
+        `Counter` is no bag, nor is one that only the saved locals of processes hold.
+        """
         bags = numbering.with_zeros - self._library_counters.find(fields)
-        others = [obj for index, obj in enumerate(fields) if index not in self.processes]
-        for obj in Numbering(self._codec, owners, others).objects:
+        ordinary_fields = [obj for index, obj in enumerate(fields) if index not in self.processes]
+        for obj in Numbering(self._codec, owners, ordinary_fields).objects:
             if id(obj) in bags:
                 for key in zero_keys(obj):
                     dict.__delitem__(obj, key)
-        return self._copier.flatten(owners, fields, self._copier.field_names).table
 
-    def frozen_fields(self, state: InternedState, instance: PyObject) -> list[Node]:
+    def frozen_fields(self, state: InternedState, instance: PyObject) -> list[int]:
         """Return the number of the instance's table in every position; check the table if new."""
-        table = self._table_of(instance)
+        table = self._normalise_and_flatten(instance)
         number = self._numbers.get(table)
         if number is None:
             self._copier.check_new_state(table)
@@ -182,16 +195,16 @@ class GraphInstances(PythonTierInstances):
 
         Raises: `OutOfBounds`; `Unfreezable`; `SpecError` from `_check_repetition`.
         """
-        nodes = self.frozen_fields(state, instance)
-        number = _table_number(nodes)
+        successor = self.frozen_fields(state, instance)
+        number = _table_number(successor)
         for slot in self._bounded:
             if number not in slot.within_bounds:
                 if violation := self.field_violation(slot.index, attrgetter(slot.name)(instance)):
                     raise OutOfBounds(violation)
                 slot.within_bounds.add(number)
-        if _table_number(state) == ABSENT:  # The run was one of `@init`.
+        if _table_number(state) == _NO_TABLE:  # The run was one of `@init`.
             self._check_repetition(self._tables[number])
-        return tuple(nodes)
+        return tuple(successor)
 
     def _check_repetition(self, table: Table) -> None:
         """Look for `[[0]] * 2` or `dict.fromkeys(keys, [])` in the fields of an initial state.
@@ -245,7 +258,7 @@ class GraphInstances(PythonTierInstances):
         """
         before = _table_number(instance.modelcheck_state)
         try:
-            table = self._table_of(instance)
+            table = self._normalise_and_flatten(instance)
         except (errors.Unfreezable, OutOfBounds):
             return "..."
         if table == self._tables[before]:
@@ -299,6 +312,14 @@ class GraphInstances(PythonTierInstances):
     def field_value(self, field: int, value_id: int) -> Value:
         """Return a field as a trace shows it.  `value_id` is the number of the state's table."""
         return self._values(value_id)[field]
+
+
+def _box(field: PyObject, _order_mask: int) -> tuple[PyObject]:
+    """Wrap a field instead of freezing it, since all fields must be flattened together.
+
+    The tuple lets `_slot_objects` tell a field that holds 0 from one that is `ABSENT`.
+    """
+    return (field,)
 
 
 def _table_number(state: Sequence[int]) -> int:

@@ -222,7 +222,7 @@ class Numbering:
         if outline[0] != _Kind.NEW:
             return (outline,)
         other_sets = [number for number, _, others in self._sets if id(member) in map(id, others)]
-        return outline, other_sets, self._codec.earlier_number(member)
+        return outline, other_sets, self._codec.member_order.position(member)
 
     def _outline(self, obj: PyObject, depth: int) -> Place:
         """Describe an object down to `depth`, without using an address or numbering anything."""
