@@ -9,7 +9,7 @@ depends on an address.  There are three ways in which one can:
   instrumented and sees that order.  If `sets_ordered_by_address` finds such a set,
   `address_audit.py` repeats the steps on copies at other addresses.
 - A class is compared by address too, so one that a step defines makes the result of each run a
-  different state.  `held_classes` lets `runs.py` name it in the diagnostic.
+  different state.  `held_classes` lets `rejections.py` name it in the diagnostic.
 
 The *named roots* are usually the fields of an instance, as in `[(jobs, "self.jobs")]`.  A *leaf* is
 an object that is stored without children, such as a number or a class; `leaf_key` is `None` for any

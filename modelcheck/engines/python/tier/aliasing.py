@@ -20,10 +20,7 @@ two runs of one step would give different states.  `suffixes.py` stores it in th
 The heap *freezes* an object into a *node*, the number of its value, and *thaws* a node into a new
 object.  Unless the node is a leaf, `heap.parts[node]` is its shape and its children: first the
 items, or for a mapping all keys and then all values, and last the attributes in `shape.names`.
-The members of a set are sorted there.  So are the entries of a dict, unless bit 0 of its *order
-mask* says that the spec may observe their order.  `heap.child_order` gives that permutation, and
-`heap.child_masks` the masks of the children.  `heap.immutable` maps each deeply immutable node to
-the one object that all states use for it.
+An *order mask* says which dicts within an object keep their order; the others are stored sorted.
 
 The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 `tests/verdicts/test_saved_locals.py`.
@@ -37,11 +34,13 @@ from types import MethodType
 from typing import NamedTuple, TypeAlias
 
 from modelcheck.engines.python.tier.entries import Entries
-from modelcheck.engines.python.tier.heap import EVERY_ORDER, Heap, Node
+from modelcheck.engines.python.tier.heap import EVERY_ORDER, NO_ORDER, Heap, Node
 from modelcheck.engines.python.tier.suffixes import Alias, Path, Pattern, Suffix, has_tied_members
 from modelcheck.ir.values import format_value, written_name
-from modelcheck.runtime.structure import PyObject, Shape, compose
+from modelcheck.runtime.structure import PyObject, compose
 
+_Child: TypeAlias = tuple[int, PyObject, Node, int]
+"""A field or a child of an object: its index, object, node and order mask."""
 _Constants: TypeAlias = Mapping[int, tuple[PyObject, str]]
 """Each module constant and its name, by its `id`."""
 
@@ -97,80 +96,107 @@ class AmbiguousOrder(Exception):
 def find_pattern(
     heap: Heap,
     plans: Plans,
-    fields: Sequence[tuple[int, PyObject, Node, int]],
+    fields: Sequence[_Child],
     constants: _Constants,
 ) -> Pattern:
-    """Return the aliases among fields, each given as its index, object, node and order mask.
+    """Return the aliases among fields.
 
     Requires: the fields are in `SuffixTable.order`, which decides what is a first place, and no
     object has changed since it was frozen into its node.
     Raises: `AmbiguousOrder`.
     """
-    first_visits: dict[int, tuple[Path, Node]] = {}  # of each mutable object, by its `id`
-    aliases: list[Alias] = []
-    ranks: dict[int, int] = {}  # filled when the first tie is met
-    # Only a node in `parts` and not in `immutable` can hold a mutable object.
-    parts, immutable = heap.parts, heap.immutable
+    finder = _AliasFinder(heap, plans, fields, constants)
+    for index, obj, node, mask in fields:
+        if node in heap.parts and node not in heap.immutable:
+            finder.visit(obj, node, (index,), mask)
+    return tuple(finder.aliases)
 
-    def stored_order(
-        shape: Shape, children: list[PyObject], nodes: Sequence[Node], mask: int
-    ) -> Sequence[int]:
-        """Return, for each child of a set's or mapping's node, its position in the object."""
-        order = heap.child_order(shape, nodes, mask)
-        if not has_tied_members(shape, nodes):
-            return order
-        # Members with one node tie.  Their addresses must not decide the pattern, so order them by
-        # where else they occur.  Those that occur only in sets come first.
-        if not ranks:
-            ranks.update(_ranks_outside_sets(heap, [obj for _, obj, _, _ in fields]))
-        return sorted(order, key=lambda n: (heap.rank(nodes[n]), ranks.get(id(children[n]), -1)))
 
-    def visit(obj: PyObject, node: Node, place: Path, mask: int) -> None:
+class _AliasFinder:
+    """One depth-first walk.  It skips leaves and immutable nodes, which hold nothing mutable."""
+
+    def __init__(
+        self, heap: Heap, plans: Plans, fields: Sequence[_Child], constants: _Constants
+    ) -> None:
+        self._heap, self._plans, self._fields, self._constants = heap, plans, fields, constants
+        self.aliases: list[Alias] = []
+        self._first_visits: dict[int, tuple[Path, Node]] = {}  # of each mutable object, by `id`
+        self._ranks: dict[int, int] = {}  # filled when the first tie is met
+
+    def visit(self, obj: PyObject, node: Node, place: Path, mask: int) -> None:
         """Record an alias if the object is known, and otherwise visit its children."""
+        heap = self._heap
         shape, stored = heap.parts[node]
         # A value such as a tuple gets no alias, as the spec cannot tell it from a shallow copy.
         # Its mutable children still may.
         if not (shape.is_frozen and heap.is_value(shape, stored)):
-            if id(obj) in constants:
-                aliases.append(Alias(place, id(obj), node in heap.with_identity))
+            if id(obj) in self._constants:
+                self.aliases.append(Alias(place, id(obj), node in heap.with_identity))
                 return
-            target, first_node = first_visits.setdefault(id(obj), (place, node))
-            if target is not place:
-                # The object is thawed from its first place, which may have dropped an order.
-                if mask and node != first_node:
+            target, first_node = self._first_visits.setdefault(id(obj), (place, node))
+            if target != place:
+                # One object has two nodes only if the places keep different orders of its dicts.
+                # It is thawed from the first, so an order that this one needs might be lost.
+                if mask != NO_ORDER and node != first_node:
                     raise AmbiguousOrder(target, place)
-                aliases.append(Alias(place, target, node in heap.with_identity))
+                self.aliases.append(Alias(place, target, node in heap.with_identity))
                 return
 
-        if plan := plans(node):  # The short cut: reach each child by its key.
-            if plan.holes:
-                container = obj if plan.cls is None else obj.__dict__
-                masks = heap.child_masks(shape, len(stored), mask)
-                for index, key, child in plan.holes:
-                    if child in parts:
-                        visit(container[key], child, (*place, index), masks[index])
-            return
+        plan = self._plans(node)
+        if plan is None:
+            for index, child, child_node, child_mask in self._mutable_children(obj, node, mask):
+                self.visit(child, child_node, (*place, index), child_mask)
+        elif plan.holes:  # the same children, by their keys: `test_plans_change_no_transition`
+            container = obj if plan.cls is None else obj.__dict__
+            masks = heap.child_masks(shape, len(stored), mask)
+            for index, key, child_node in plan.holes:
+                if child_node in heap.parts:
+                    self.visit(container[key], child_node, (*place, index), masks[index])
 
+    def _mutable_children(self, obj: PyObject, node: Node, mask: int) -> list[_Child]:
+        """Return the children that may hold a mutable object, in the order of the node.
+
+        In `{"b": [], "a": []}`, the list of "a" has *position* 3 among the object's children.  If
+        the node has sorted the keys, its *index* there is 2.  Only indexes leave this method.
+        """
+        heap = self._heap
+        parts, immutable = heap.parts, heap.immutable
+        shape, stored = parts[node]
         mutable_indexes = [
             index for index, child in enumerate(stored) if child not in immutable and child in parts
         ]
         if not mutable_indexes:
-            return
+            return []
         _, children = heap.decompose(obj)
         masks = heap.child_masks(shape, len(children), mask)
         nodes: Sequence[Node] = stored
-        order: Sequence[int] = range(len(stored))
-        if shape.is_set or shape.is_mapping:  # The node may have sorted the children.
+        positions: Sequence[int] = range(len(stored))
+        if shape.is_set or shape.is_mapping:
             nodes = [*map(heap.freeze, children, masks)]
-            order = stored_order(shape, children, nodes, mask)
+            positions = heap.child_order(shape, nodes, mask)
+            if has_tied_members(shape, nodes):
+                positions = self._break_ties(positions, children, nodes)
+        found: list[_Child] = []
         for index in mutable_indexes:
-            position = order[index]
-            visit(children[position], nodes[position], (*place, index), masks[position])
+            position = positions[index]
+            found.append((index, children[position], nodes[position], masks[position]))
+        return found
 
-    for index, obj, node, mask in fields:
-        if node in parts and node not in immutable:
-            visit(obj, node, (index,), mask)
-    return tuple(aliases)
+    def _break_ties(
+        self, positions: Sequence[int], members: list[PyObject], nodes: Sequence[Node]
+    ) -> list[int]:
+        """Order a set's members with equal nodes by where else they occur, and not by address.
+
+        See `test_equal_members_of_a_set_differ_in_who_refers_to_them`.
+        """
+        if not self._ranks:
+            self._ranks = _ranks_outside_sets(self._heap, [obj for _, obj, _, _ in self._fields])
+
+        def sort_key(position: int) -> tuple[PyObject, int]:
+            elsewhere = self._ranks.get(id(members[position]), -1)  # first if it is only in sets
+            return self._heap.rank(nodes[position]), elsewhere
+
+        return sorted(positions, key=sort_key)
 
 
 def _ranks_outside_sets(heap: Heap, roots: list[PyObject]) -> dict[int, int]:
@@ -197,7 +223,10 @@ class SharedThawer:
         self, heap: Heap, plans: Plans, nodes: Sequence[Node], suffix: Suffix, constants: _Constants
     ) -> None:
         self._heap, self._plans, self._nodes, self._constants = heap, plans, nodes, constants
-        self._targets, self._prefixes = suffix.targets, suffix.prefixes
+        self._targets = suffix.targets
+        """The target of each place that is an alias."""
+        self._prefixes = suffix.prefixes
+        """For each place above a shared object, the places of the children that lead to one."""
         self._objects: dict[Path, PyObject] = {}
         """The objects that have been built, by their first place."""
 
@@ -207,10 +236,11 @@ class SharedThawer:
         A caller that knows the node at `place` passes it, which saves looking it up.
         """
         target = self._targets.get(place, place)
-        if isinstance(target, int):
-            return self._constants[target][0]
+        if isinstance(target, int):  # the `id` of a module constant
+            constant, _ = self._constants[target]
+            return constant
         if target not in self._objects:
-            if node is None or target is not place:
+            if node is None or target != place:
                 node = _node_at(self._heap, self._nodes, target)
             branches = self._prefixes.get(target)
             obj = self._build(node, branches) if branches else self._heap.thawers[node]()
@@ -244,7 +274,8 @@ class SharedThawer:
 def _node_at(heap: Heap, nodes: Sequence[Node], place: Path) -> Node:
     node = nodes[place[0]]
     for index in place[1:]:
-        node = heap.parts[node][1][index]
+        _, children = heap.parts[node]
+        node = children[index]
     return node
 
 

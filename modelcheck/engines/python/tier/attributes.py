@@ -1,9 +1,8 @@
 """Record which attributes of the objects within a field a run reads and changes.
 
 Runs are memoised by what they read (`bindings.py`).  A field that holds a few large objects seldom
-repeats whole, so it is recorded more finely, by *probes*: memoised functions from the field's node
-(`heap.py`) to one fact about it.  A read without a probe would apply a memoised run to a state in
-which it is wrong, and could give a false `holds`.
+repeats whole, so it is recorded more finely, by *probes*: memoised functions from the field's
+*node*, the number of its value in `heap.py`, to one fact about it.  Every read needs a probe.
 
 In a recorded run, a plain mutable instance is thawed as a *lazy object*: one of its own class whose
 attributes are placeholders.  During the run, the class has a `__getattribute__` that thaws them.
@@ -20,30 +19,17 @@ place of `term`.  Its template is "`nodes` with 4 at that place", whatever else 
 lazy object that goes where no template can follow, such as another field, is frozen by the heap,
 and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps.
 
-The calls for one run come in this order:
+`_LazyClasses` decides which objects can be lazy, `_Outlines` numbers outlines, `AttributeRecorder`
+thaws and records, and `_TemplateBuilder` describes the changes.  Every probe goes through `_ask`.
 
-1. `ViewRecorder.start` for a step, or `claims.py` for a claim, calls `start`.
-2. `instances.py` calls `open` on the first read of a field.
-3. After a step it calls `freeze`, and `ViewRecorder.changes` takes the `templates` for the cache.
-   After a claim it calls `change`, to check that there is none.
-4. `runs.py` or `claims.py` calls `stop`, or `read_everything` if the objects are still needed.
-   This must precede the check of the globals, to which the hooks look like changes to classes.
-
-On a later hit in the cache, `apply` computes the new node from the template.
-
-A *node* is the number of a value.  `heap.parts` gives its shape and children, and `heap.thawers`
-builds its object.  `heap.immutable` has the one object of each deeply immutable node, and
-`heap.by_id` is its inverse.  `heap.intern_ordered` is the inverse of `heap.parts`.
-
-An *order mask* says which dicts keep their order: `mask & 1` is for the object itself, and its
-children get `mask >> 1`.  `tests/unit/engines/python/tier/test_attributes.py` compares the memoised
-steps and claims of generated specs with plain runs.
+`tests/unit/engines/python/tier/test_attributes.py` compares generated specs with plain runs, and
+its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost probe.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache, lru_cache, partial
 from inspect import isdatadescriptor
 from typing import Final, NamedTuple, TypeAlias
@@ -68,7 +54,7 @@ _INERT_MODULES: Final = ("builtins", "abc", "typing")
 """The bases that they define have no state and read none."""
 
 _Outline: TypeAlias = int
-"""The node of a value without lazy objects, or else `~n` for entry `n` of the table of outlines."""
+"""The node of a value without lazy objects, or else a key of `_Outlines.lazy_parts`."""
 
 
 class _Patched(NamedTuple):
@@ -93,7 +79,8 @@ class _Place:
         def answer(describe: Table, node: Node) -> int:
             try:
                 for index in path:
-                    node = parts[node][1][index]
+                    _, children = parts[node]
+                    node = children[index]
             except LookupError:  # A decision tree may ask this of a value with another structure.
                 return ABSENT
             return describe(node)
@@ -103,13 +90,16 @@ class _Place:
         self.whole: Probe = field, memoised(partial(answer, int), _MAX_ANSWERS)
         self.outline: Probe = field, memoised(partial(answer, outlines[len(path)]), _MAX_ANSWERS)
         self.unchanged = _Patched(path, ())
-        """The template that keeps this place as it is.  It is compared by identity."""
+        """The template that keeps this place as it is."""
         self.child: Callable[[int], _Place] = cache(partial(_Place, heap, outlines, field, *path))
         """Returns the place of a child.  Each place is one object, so that its probes are too."""
 
 
 class _Origin:
-    """What the lazy objects or containers with one place, outline and order mask have in common."""
+    """What the lazy objects or containers with one place, outline and order mask have in common.
+
+    An *order mask* has one bit for each level of nesting: whether dicts there keep their order.
+    """
 
     def __init__(
         self, heap: Heap, place: _Place, mask: int, shape: Shape, items: tuple[_Outline, ...]
@@ -127,11 +117,12 @@ _LazyObjects: TypeAlias = dict[int, tuple[_Origin, dict[str, PyObject], PyObject
 """By `id`: the origin of each lazy object, its `__dict__`, and itself to keep it alive."""
 
 
-class _Outlines:
-    """Decides which objects can be lazy, and interns outlines.  Nothing here depends on a run.
+class _LazyClasses:
+    """Decides which objects can be lazy.  Nothing here depends on a run.
 
     Refusing a class is always safe: its instances are then read whole.  `hook` is the recorder's
     `__getattribute__`, which a class may have at the moment when it is examined.
+    `test_no_way_to_an_attribute_goes_unrecorded` tries the ways around it.
     """
 
     def __init__(self, description: SpecDescription, heap: Heap, hook: object) -> None:
@@ -140,15 +131,8 @@ class _Outlines:
         """The modules whose classes may have lazy objects."""
         if description.observations.bypasses_attribute_lookup:
             self._modules.clear()
-        self._allows_lazy_objects = cache(self._is_plain)
-        self._ids: dict[tuple[Shape, tuple[_Outline, ...]], _Outline] = {}
-        self.parts: list[tuple[Shape, tuple[_Outline, ...]]] = []
-        """The table of outlines: a shape and `_Origin.items`.  `_ids` is its inverse."""
-        self.by_depth = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
-        """For each depth, the table from a node to its outline."""
-        self.of_field = self.by_depth[0]
 
-    def _is_plain(self, shape: Shape) -> bool:
+    def allows(self, shape: Shape) -> bool:
         """Return whether objects of this shape can be lazy objects."""
         cls = shape.cls
         if shape.base is not object or shape.is_frozen or not shape.names:
@@ -177,6 +161,20 @@ class _Outlines:
             and not any(isdatadescriptor(vars(base).get(name)) for name in shape.names)
         )
 
+
+class _Outlines:
+    """Numbers the outlines of nodes.  Nothing here depends on a run."""
+
+    def __init__(self, heap: Heap, classes: _LazyClasses) -> None:
+        self._heap = heap
+        self._allows_lazy_objects = cache(classes.allows)
+        self._ids: dict[tuple[Shape, tuple[_Outline, ...]], _Outline] = {}
+        self.lazy_parts: dict[_Outline, tuple[Shape, tuple[_Outline, ...]]] = {}
+        """The shape and items of each outline that has lazy objects.  `_ids` is its inverse."""
+        self.by_depth = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
+        """For each depth, the table from a node to its outline."""
+        self.of_field = self.by_depth[0]
+
     def _outline(self, depth: int, node: Node) -> _Outline:
         """Return the outline of a node at this depth below its field."""
         heap = self._heap
@@ -192,8 +190,9 @@ class _Outlines:
         else:
             return node
         if (shape, items) not in self._ids:
-            self.parts.append((shape, items))
-            self._ids[shape, items] = ~(len(self.parts) - 1)
+            outline = -1 - len(self.lazy_parts)  # negative, so that it equals no node
+            self.lazy_parts[outline] = shape, items
+            self._ids[shape, items] = outline
         return self._ids[shape, items]
 
 
@@ -202,16 +201,25 @@ class AttributeRecorder:
 
     `reads` is the list `PythonTierInstances.reads`, in which an integer stands for a whole field.
     The recorder only appends to it.  The caches clear it before a run, and store the run under it.
+
+    The calls for one run are:
+
+        start(instance)
+        obj = open(field, node, mask)   # on the first read of each field
+        freeze(field, obj, mask)        # after a step; after a claim, `change`
+        stop()                          # or `read_everything`, if the objects are still needed
+
+    Classes have hooks only between `open` and `stop`.  On a later hit, the cache calls `apply`.
     """
 
     def __init__(self, description: SpecDescription, heap: Heap, reads: list[int | Probe]) -> None:
         self._heap, self._reads = heap, reads
         self._lazy: _LazyObjects = {}
         self._hook = self._make_hook(self._lazy)
-        self._outlines = _Outlines(description, heap, self._hook)
+        self._outlines = _Outlines(heap, _LazyClasses(description, heap, self._hook))
+        self._lazy_parts = self._outlines.lazy_parts
         self._roots = cache(partial(_Place, heap, self._outlines.by_depth))
         self._origins = lru_cache(_MAX_ANSWERS)(partial(_Origin, heap))
-        self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, _CONTAINERS[dict]))
         # `_lazy` and the remaining tables describe the current run, and `stop` clears them.
         self.instance: PyObject = None
         """The lazy instance of the recorded run."""
@@ -225,6 +233,7 @@ class AttributeRecorder:
         """The answer to the last probe of each place."""
         self._hooked: set[type] = set()
         """The classes that now have `_hook` as their `__getattribute__`."""
+        self._builder = _TemplateBuilder(heap, self._lazy, self._containers, self._answers)
 
     def start(self, instance: PyObject) -> None:
         """Record a run on an instance of the spec, until `stop` or `read_everything`."""
@@ -232,7 +241,8 @@ class AttributeRecorder:
 
     def stop(self) -> None:
         """End the recording and restore the classes.  Requires: no lazy object is used later."""
-        # In this order, `read_everything` can finish the job after an interrupt at any point.
+        # In this order, `read_everything` can finish the job after an interrupt at any point:
+        # `test_a_class_is_restored_after_an_interrupt_at_any_line_of_the_recorder`.
         if self.opened:
             for cls in self._hooked:
                 if "__getattribute__" in vars(cls):
@@ -254,7 +264,7 @@ class AttributeRecorder:
 
     def has_lazy_objects(self, node: Node) -> bool:
         """Return whether a field with this value is recorded by attribute."""
-        return self._heap.has_objects and self._outlines.of_field(node) < 0
+        return self._heap.has_objects and self._outlines.of_field(node) in self._lazy_parts
 
     # Thawing
 
@@ -293,11 +303,13 @@ class AttributeRecorder:
     def _read(self, place: _Place, mask: int) -> PyObject:
         """Probe the outline of a place, and return a value that is built from the answer."""
         outline = self._ask(place, place.outline)
-        return self._heap.thawers[outline]() if outline >= 0 else self._thaw(place, outline, mask)
+        if outline in self._lazy_parts:
+            return self._thaw(place, outline, mask)
+        return self._heap.thawers[outline]()  # a new, ordinary object with that value
 
     def _thaw(self, place: _Place, outline: _Outline, mask: int) -> PyObject:
         """Return a lazy object, or a container that has some."""
-        origin = self._origins(place, mask, *self._outlines.parts[~outline])
+        origin = self._origins(place, mask, *self._lazy_parts[outline])
         cls = origin.shape.cls
         if origin.attributes:
             if cls not in self._hooked:
@@ -307,9 +319,10 @@ class AttributeRecorder:
             object.__setattr__(obj, "__dict__", attributes)
             self._lazy[id(obj)] = origin, attributes, obj
             return obj
-        thawers = self._heap.thawers
+        thawers, lazy = self._heap.thawers, self._lazy_parts
+        item_mask = mask >> 1
         items = [
-            thawers[item]() if item >= 0 else self._thaw(place.child(index), item, mask >> 1)
+            self._thaw(place.child(index), item, item_mask) if item in lazy else thawers[item]()
             for index, item in enumerate(origin.items)
         ]
         # The children of a dict are its keys and then its values.
@@ -334,24 +347,58 @@ class AttributeRecorder:
         takes a repeated entry for sharing.
         Raises: `UnsupportedObject`; `RecursionError`.
         """
-        template = self._template(obj, field, depth=0, mask=mask)
-        return None if self._is_same(self._roots(field), template) else template
+        template = self._builder.template(obj, field, depth=0, mask=mask)
+        return None if self._builder.is_same(self._roots(field), template) else template
 
     def freeze(self, field: int, obj: PyObject, mask: int) -> Node:
         """Return the node of an opened field, and keep its template."""
         template = self.templates[field] = self.change(field, obj, mask)
         return self.opened[field] if template is None else self.apply(template, self.opened[field])
 
-    def _is_same(self, place: _Place, template: Template) -> bool:
+    def apply(self, template: Template, old: Node) -> Node:
+        """Return the new node of a field.  Requires: `old` agrees with the reads of the run."""
+        if isinstance(template, int):
+            return template
+        path, patches, size = template
+        node, parts = old, self._heap.parts
+        for index in path:
+            _, old_children = parts[node]
+            node = old_children[index]
+        shape, old_children = parts[node]
+        children = [*old_children]
+        for index, patch in patches:
+            # Assigning to a slice appends if the index is just past the end.
+            children[index : index + 1] = [patch if type(patch) is int else self.apply(patch, old)]
+        return self._heap.intern_ordered(shape, tuple(children[:size]))
+
+
+class _TemplateBuilder:
+    """Describes the objects that a run leaves as patches to the old value.
+
+    It only reads the three tables, which are the recorder's for the current run.
+    """
+
+    def __init__(
+        self,
+        heap: Heap,
+        lazy: _LazyObjects,
+        containers: Mapping[int, tuple[_Origin, PyObject]],
+        answers: Mapping[_Place, _Outline],
+    ) -> None:
+        self._heap = heap
+        self._lazy, self._containers, self._answers = lazy, containers, answers
+        self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, _CONTAINERS[dict]))
+
+    def is_same(self, place: _Place, template: Template) -> bool:
         """Return whether a template leaves a place unchanged, given the recorded answers.
 
-        Nodes are positive, and outlines with lazy objects negative.  So a template can equal an
+        An outline with lazy objects is not the number of any node.  So a template can equal an
         answer only if that is the place's whole node, whichever probe gave it.  The run is reused
         only in states with the same answer.  A needless `False` merely adds a patch.
         """
-        return template is place.unchanged or template == self._answers.get(place)
+        return template == place.unchanged or template == self._answers.get(place)
 
-    def _template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
+    def template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
         """Return the template of an object that is now `depth` levels below a field.
 
         It is always correct to fall back on `heap.freeze`, which reads any lazy object in full.
@@ -376,25 +423,29 @@ class AttributeRecorder:
         patches: list[tuple[int, Template]] = []
         for name, value in attributes.items():
             if value is not _UNREAD:
-                child, inner = origin.attributes[name]
-                new = heap.by_id.get(id(value)) or self._template(value, field, depth + 1, inner)
-                if not self._is_same(child, new):
+                child, child_mask = origin.attributes[name]
+                interned_node = heap.by_id.get(id(value))
+                new = interned_node or self.template(value, field, depth + 1, child_mask)
+                if not self.is_same(child, new):
                     patches.append((child.path[-1], new))
         return _Patched(place.path, tuple(patches)) if patches else place.unchanged
 
     def _container_template(self, obj: PyObject, field: int, depth: int, mask: int) -> Template:
-        """Like `_template`, for a container that `_thaw` has built."""
-        heap, visited_count, is_dict = self._heap, len(self._heap.visited), type(obj) is dict
-        keys = [heap.freeze(key, mask >> 1) for key in obj] if is_dict else []
+        """Like `template`, for a container that the recorder has built."""
+        heap, is_dict = self._heap, type(obj) is dict
+        keeps_order, item_mask = mask & 1, mask >> 1
+        visited_count = len(heap.visited)
+        keys = [heap.freeze(key, item_mask) for key in obj] if is_dict else []
         origin, _ = self._containers[id(obj)]
         place, old_items = origin.place, origin.items
-        if place.field != field or not all(map(heap.immutable.__contains__, keys)):
+        has_immutable_keys = all(map(heap.immutable.__contains__, keys))
+        if place.field != field or not has_immutable_keys:
             del heap.visited[visited_count:]  # or the keys would seem to be shared
             return heap.freeze(obj, mask)
         heap.visited.append(id(obj))
         values = obj.values() if is_dict else obj
-        items = [*keys, *[self._template(value, field, depth + 1, mask >> 1) for value in values]]
-        if is_dict and not mask & 1:
+        items = [*keys, *[self.template(value, field, depth + 1, item_mask) for value in values]]
+        if is_dict and not keeps_order:
             # Sort the entries by their keys, as the heap would.  A patched value has no node yet,
             # so `ABSENT` stands in.  The other values are passed because `Heap.child_order` also
             # notes whether they tie, as `1` and `True` do.
@@ -404,22 +455,7 @@ class AttributeRecorder:
             (index, item)
             for index, item in enumerate(items)
             if index >= len(old_items)
-            or not (item == old_items[index] or self._is_same(place.child(index), item))
+            or not (item == old_items[index] or self.is_same(place.child(index), item))
         )
         is_changed = patches or len(items) < len(old_items)
         return _Patched(place.path, patches, len(items)) if is_changed else place.unchanged
-
-    def apply(self, template: Template, old: Node) -> Node:
-        """Return the new node of a field.  Requires: `old` agrees with the reads of the run."""
-        if isinstance(template, int):
-            return template
-        path, patches, size = template
-        node, parts = old, self._heap.parts
-        for index in path:
-            node = parts[node][1][index]
-        shape, old_children = parts[node]
-        children = [*old_children]
-        for index, patch in patches:
-            # Assigning to a slice appends if the index is just past the end.
-            children[index : index + 1] = [patch if type(patch) is int else self.apply(patch, old)]
-        return self._heap.intern_ordered(shape, tuple(children[:size]))

@@ -30,7 +30,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from operator import attrgetter, itemgetter
-from typing import Final, Generic, TypeAlias, TypeVar
+from typing import Final, Generic, Literal, TypeAlias, TypeVar
 
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import Arguments, DomainError
@@ -59,6 +59,9 @@ _T = TypeVar("_T")
 _MAX_ENTRIES: Final = 1 << 15
 _TESTS_PER_ENTRY: Final = 4
 """A long path counts as several entries, since each test takes memory."""
+CONVERTED: Final = "converted"
+"""Stands for a member of a domain that is not itself the argument; see `member_binding`."""
+
 _TRIAL_MISSES: Final = 4096
 """The number of misses after which the hit rate of a method is judged, again and again."""
 _TRIAL_ACCESSES: Final = 1 << 16
@@ -219,18 +222,20 @@ class Callee:
             bindings = longer
         return bindings
 
-    def member_binding(self, objects: Mapping[Node, PyObject], node: Node) -> Binding | bool:
+    def member_binding(
+        self, objects: Mapping[Node, PyObject], node: Node
+    ) -> Binding | Literal["converted"] | None:
         """Return the binding of the only parameter to an interned member of its domain.
 
-        Return `False` if its annotation excludes the member, and `True` if it converts it, as
+        Return `None` if its annotation excludes the member, and `CONVERTED` if it converts it, as
         from `2.0` to `2`.  The caller must then run the guard, which sorts and merges the results.
         """
         member = objects[node]
         offer = self._options.ordered([member], self.method.domains[0].hint)
         if not offer.objects:
-            return False
+            return None
         if offer.objects[0] is not member:
-            return True
+            return CONVERTED
         return self._empty.extended(offer)[0]
 
     def binding_of(self, arguments: Arguments | DomainError) -> Binding | None:

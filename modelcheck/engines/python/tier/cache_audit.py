@@ -21,8 +21,8 @@ For example, `_MEMO[n] = n * n` gives the same successors with the memo empty or
 If a step sets `_CLOSED = True`, an earlier state's steps that read the flag differ in the new
 version, and the third test rejects the spec.
 
-An audit runs in the middle of a search, so it must restore all that it changes.  The tests are in
-`tests/verdicts/test_library_state.py`.
+In `tests/verdicts/test_library_state.py`, `test_a_global_that_is_no_cache_is_rejected` guards
+against accepting too much, and `test_a_cache_is_accepted` against accepting too little.
 """
 
 from __future__ import annotations
@@ -49,6 +49,8 @@ _MAX_OBSERVERS: Final = 256
 """How many observers of each kind are kept for the third test."""
 _INITIAL_BUDGET: Final = 2000
 """The observations that the third test may make before `check` has added to the budget."""
+_RESERVED_BUDGET: Final = _INITIAL_BUDGET // 2
+"""The part of the budget that is kept for new versions."""
 
 
 class CacheAudit:
@@ -71,31 +73,44 @@ class CacheAudit:
         """How many more observations the sample may make.  Each `check` adds one."""
 
     def examine_change(
-        self, what: str, step: str, default: Span, run: Callable[[], object]
+        self, changed_global: str, step: str, default: Span, run: Callable[[], object]
     ) -> None:
-        """Reject the spec because `run` has changed the global `what`, unless it may be a cache.
+        """Reject the spec because `run` has changed a global, unless it may be a cache.
 
         Call it whenever `GlobalsMonitor.end_run` returns a name.  It calls `run` again, which must
         not start a recording (`attributes.py`), since nothing here would stop it.
 
         `step` describes the call, and `default` is its location if no line can be blamed.
         """
-        monitor, library, output = self._instances.monitor, self._library, self._output
-        what = library.irreversible_change() or what  # not a cache that has changed too
-        if monitor.changed() is None:
-            # The change has been absorbed, so it was a library's.  This is the first test.
-            version, was_muted = library.version(), output.is_muted
-            output.is_muted = True
-            result_or_error(run)
-            output.is_muted = was_muted
-            what = monitor.end_run() or what
+        monitor, library = self._instances.monitor, self._library
+        # If a cache has changed too, blame what cannot be one.
+        culprit = library.irreversible_change() or changed_global
+        if monitor.has_absorbed_all():  # Only libraries have changed, so make the first test.
+            before = library.version()
+            changed_again = self._repeat_silently(run)
+            culprit = changed_again or culprit
             holders = self._instances.globals.holders
-            if monitor.changed() is None and library.add_statistics(version, holders):
-                self.suspect = errors.GlobalMutation(step, f"`{what}`", span=default)
+            if monitor.has_absorbed_all() and library.add_statistics(before, holders):
+                self.suspect = errors.GlobalMutation(step, f"`{culprit}`", span=default)
                 return
-        span = self._locator.first_line(run, monitor.changed) if monitor.restore() else None
-        monitor.restore()
-        raise SpecError(errors.GlobalMutation(step, f"`{what}`", span=span or default))
+        span = self._line_of_change(run) or default
+        raise SpecError(errors.GlobalMutation(step, f"`{culprit}`", span=span))
+
+    def _repeat_silently(self, run: Callable[[], object]) -> str | None:
+        """Repeat a run, and return the name of a global that it changes, if any."""
+        was_muted = self._output.is_muted
+        self._output.is_muted = True
+        result_or_error(run)  # It raises only what ends the search.
+        self._output.is_muted = was_muted
+        return self._instances.monitor.end_run()
+
+    def _line_of_change(self, run: Callable[[], object]) -> Span | None:
+        """Repeat a run from the original globals, and return the first line that changes one."""
+        monitor = self._instances.monitor
+        can_run_again = monitor.restore()
+        span = self._locator.first_line(run, monitor.changed) if can_run_again else None
+        monitor.restore()  # The repetition has made the change again.
+        return span
 
     def check(self, kind: object, observe: _Observer) -> None:
         """Check a new observation, and the earlier ones in new versions.
@@ -120,26 +135,34 @@ class CacheAudit:
         reads, root = [*instances.reads], instances.heap.root
         self._budget += 1
         try:
-            with library.audit() as current:
+            with library.preserving_version() as current:
                 is_consistent = self._is_consistent(observe, current)
         finally:
             instances.reads[:], instances.heap.root = reads, root
         if not is_consistent:
-            library.install(ORIGINAL)  # Libraries stay imported for the next spec.
+            library.undo_accepted_changes()  # Libraries stay imported for the next spec.
             raise SpecError(self.suspect)
 
     def _is_consistent(self, observe: _Observer, current: Version) -> bool:
-        # The second test, which has no budget.
-        if not self._agrees(observe, [current]):
-            return False
-        # The third test.  Its own runs may add versions, hence the loop.
+        """Make the second test, which has no budget, and then both halves of the third."""
+        return (
+            self._agrees(observe, [current])
+            and self._earlier_observations_agree()
+            and self._agrees_in_first_versions(observe)
+        )
+
+    def _earlier_observations_agree(self) -> bool:
+        """Try the kept observers in each new version, including those that they make themselves."""
         observers = [*chain.from_iterable(self._observers.values())]
-        while self._budget > 0 and (versions := self._library.take_untested()):
+        while self._budget > 0 and (versions := self._library.take_new_versions()):
             self._budget -= len(observers) * len(versions)
             if not all(self._agrees(earlier, versions) for earlier in observers):
                 return False
-        # Conversely, try the new observation in the first versions, with half of the budget.
-        if self._budget <= _INITIAL_BUDGET // 2:  # The rest is reserved for new versions.
+        return True
+
+    def _agrees_in_first_versions(self, observe: _Observer) -> bool:
+        """Try a new observer in old versions, if there is budget to spare."""
+        if self._budget <= _RESERVED_BUDGET:
             return True
         self._budget -= len(self._library.first_versions)
         return self._agrees(observe, [*self._library.first_versions])
@@ -148,7 +171,7 @@ class CacheAudit:
         """Return whether an observation is in each version what it is in the original."""
         expected = self._observe_in(ORIGINAL, observe)
         for version in versions:
-            masked = self._library.masked(version, self._mask)
+            masked = self._library.with_statistics_masked(version, self._mask)
             try:
                 # `reads` reveals a read of a statistic even if the code caught `StatisticRead`.
                 if self._observe_in(masked, observe) != expected or self._mask.reads:
@@ -159,7 +182,7 @@ class CacheAudit:
 
     def _observe_in(self, version: Version, observe: _Observer) -> object:
         """Make an observation in which every run starts from a version."""
-        self._library.fix(version)
+        self._library.start_runs_from(version)
         return observe()
 
 

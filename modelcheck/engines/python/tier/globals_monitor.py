@@ -21,12 +21,10 @@ The tests are in `tests/verdicts/test_python_tier.py` and `tests/verdicts/test_l
 
 from __future__ import annotations
 
-from functools import partial
 from typing import NamedTuple, NoReturn
 
 from modelcheck.engines.python.tier.errors import Unfreezable
 from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
-from modelcheck.engines.python.tier.library_versions import ORIGINAL
 from modelcheck.engines.python.tier.shallow_copies import ShallowCopies
 from modelcheck.lang.order import class_of
 from modelcheck.runtime.caches import CacheEntry
@@ -52,8 +50,31 @@ class _WatchedResult(NamedTuple):
     """Whether the spec could tell the value from one that is computed again."""
 
 
+class _IdentityGuard:
+    """Checks the presumption that the spec never applies `is` to equal immutable values.
+
+    Such values are interned as one object.  `control.presumes_values` says that the spec was set up
+    that way, and `PRESUMES_VALUES` that `runner/speculation.py` can still start again without it.
+    """
+
+    def __init__(self) -> None:
+        self.has_raised = False
+        """Whether it has raised.  The spec may catch that, so `end_run` raises again."""
+
+    def check_operand(self, obj: PyObject) -> PyObject:
+        """Return an operand of `is`.  Raises: `ComparedValue` if interning could affect it."""
+        if not survives_interning(obj) and PRESUMES_VALUES.get():
+            self.has_raised = True
+            raise ComparedValue
+        return obj
+
+
 class GlobalsMonitor:
-    """Compares the objects of a snapshot, and the spec's cached values, with their copies."""
+    """Compares the objects of a snapshot, and the spec's cached values, with their copies.
+
+    After each run, call `absorb_library_changes` if needed, and then `end_run`.  Only these two use
+    `_is_library_checked` and `_library_change`.  `changed` and `restore` do not end a run.
+    """
 
     def __init__(self, description: SpecDescription, snapshot: GlobalsSnapshot) -> None:
         self._description, self._snapshot, self._library = description, snapshot, snapshot.library
@@ -64,15 +85,19 @@ class GlobalsMonitor:
         """Whether `absorb_library_changes` has been called for the current run."""
         self._library_change: str | None = None
         """The name of what it has found, until `end_run` reports that."""
-        self._has_compared_value = False
-        """Whether `ComparedValue` has been raised, which the spec's code may have caught."""
+        self._identity_guard = _IdentityGuard()
+        self._subscribe(description)
+
+    def _subscribe(self, description: SpecDescription) -> None:
+        """Register the callbacks.  They are independent of each other, and are never removed."""
         # Libraries stay imported, so `runner/speculation.py` resets them after an attempt at a
         # spec.  Outside such an attempt, the callback is discarded.
-        LIBRARY_RESETS.get([]).append(partial(self._library.install, ORIGINAL))
-        description.caches.constants.append(snapshot.constants)
+        LIBRARY_RESETS.get([]).append(self._library.undo_accepted_changes)
+        # The spec's caches learn which objects are constant, and report each value they hand out.
+        description.caches.constants.append(self._snapshot.constants)
         description.caches.listeners.append(self._watch_result)
         if description.control.presumes_values:
-            description.control.identity_operand = self._check_identity_operand
+            description.control.identity_operand = self._identity_guard.check_operand
 
     def absorb_library_changes(self) -> None:
         """Do the part of `end_run` that concerns libraries, which `end_run` then skips.
@@ -84,7 +109,7 @@ class GlobalsMonitor:
 
     def end_run(self) -> str | None:
         """Return the name of something that the run has changed, if it has."""
-        if self._has_compared_value:  # A bare `except` has caught it.
+        if self._identity_guard.has_raised:  # A bare `except` has caught it.
             raise ComparedValue
         name = self._changed_constant()
         # After a change, the groups stay active, so that `changed` and `restore` still cover them.
@@ -97,12 +122,16 @@ class GlobalsMonitor:
         name = name or self._library_change
         self._is_library_checked, self._library_change = False, None
         if name is None:
-            self._library.reinstall_fixed()
+            self._library.rewind_if_audited()  # All runs of an audit start from the same contents.
         return name
 
     def changed(self) -> str | None:
         """Return the name of a change that has not been absorbed, if there is one."""
         return self._changed_constant() or self._library.changed()
+
+    def has_absorbed_all(self) -> bool:
+        """Return whether every change so far is a library's, and can be undone."""
+        return self.changed() is None
 
     def _changed_constant(self) -> str | None:
         for copies in self._active:
@@ -115,19 +144,9 @@ class GlobalsMonitor:
 
         It cannot if a run has left a watched lock held, on which another run would block.
         """
-        self._library.install(ORIGINAL)  # first, since the other groups may refer to its objects
-        return all([copies.restore() for copies in (*self._active, self._library)])  # noqa: C419  # each must run
-
-    def _check_identity_operand(self, obj: PyObject) -> PyObject:
-        """Return an operand of `is`.  Raises: `ComparedValue` if interning could affect it.
-
-        Equal immutable values are interned as one object, on the presumption that the spec never
-        applies `is` to them.  The exception has `runner/speculation.py` start again without it.
-        """
-        if not survives_interning(obj) and PRESUMES_VALUES.get():
-            self._has_compared_value = True
-            raise ComparedValue
-        return obj
+        self._library.undo_accepted_changes()  # first, since other groups may refer to its objects
+        can_run = [copies.restore() for copies in (*self._active, self._library)]
+        return all(can_run)
 
     # Cached values
 

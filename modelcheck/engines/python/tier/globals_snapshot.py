@@ -13,9 +13,6 @@ The second search also enters *libraries*: the modules, in any folder, that decl
 not Python's own.  What they hold is a group of its own (`library_versions.py`), which may change as
 long as it behaves as a cache (`cache_audit.py`).  A package that no code names costs nothing.
 
-A constant that `==` compares by identity, such as a sentinel, is *pinned*: states refer to it and
-never copy it.  What only the defaults of fields hold is not pinned.
-
 For example, take `LIMITS = {"a": [1]}` and `RANDOM = Random()` in the spec's file.  The first
 search copies the module's namespace, the dict and the list, and stops at `RANDOM`.  If an action
 names `RANDOM`, the second search reaches it and watches its pickled state.  After a run of
@@ -25,8 +22,9 @@ The invariant is that a mutable object that outlives a run, and that the user's 
 watched or else rejects the spec.  Within installed packages, an object that cannot be watched is
 skipped.
 
-This module decides which objects to watch, and `object_watcher.py` how.  The tests are in
-`tests/verdicts/test_python_tier.py` and `tests/verdicts/test_library_state.py`.
+`GlobalsSnapshot` searches, and asks `object_watcher.py` how to watch an object.  `_ConstantPinner`
+and `_UseGuard` only read the graph that it finds.  In `tests/verdicts/test_library_state.py`,
+`test_a_global_that_is_no_cache_is_rejected` checks the invariant; add new cases to it.
 """
 
 from __future__ import annotations
@@ -36,16 +34,21 @@ import os
 import sys
 import types
 from collections import defaultdict, deque
-from collections.abc import Callable, Generator, Iterable, Mapping
+from collections.abc import Callable, Container, Generator, Iterable, Mapping
 from contextlib import contextmanager, suppress
 from itertools import filterfalse
 from types import CodeType, FunctionType
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
 from modelcheck.engines.python.tier.late_imports import ImportHook
 from modelcheck.engines.python.tier.library_versions import VersionedCopies
-from modelcheck.engines.python.tier.object_watcher import Named, ObjectWatcher, variables
+from modelcheck.engines.python.tier.object_watcher import (
+    Named,
+    ObjectWatcher,
+    last_attribute,
+    variables,
+)
 from modelcheck.engines.python.tier.shallow_copies import ShallowCopies, is_special
 from modelcheck.lang.defaults import find_sentinels, is_spec_class, named_globals
 from modelcheck.lang.order import class_of, is_a
@@ -58,6 +61,9 @@ from modelcheck.runtime.structure import (
 )
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+
+_Graph: TypeAlias = Mapping[int, list[Named]]
+"""What each watched object refers to, by its `id`."""
 
 
 class _GlobalUse(NamedTuple):
@@ -80,30 +86,137 @@ class _Reached(NamedTuple):
     """Whether the spec is rejected if the object cannot be watched."""
 
 
+class _ConstantPinner:
+    """Pins the constants that `==` compares by identity, so that states never copy them.
+
+    With `DONE = Marker()`, `self.x == DONE` would be false for a copy.  What only the default of a
+    field holds belongs to the state and is not pinned, unless it is a bare `object`.  See
+    `test_a_sentinel_keeps_its_identity` and `test_a_default_copies_the_data_of_a_library`.
+    """
+
+    def __init__(
+        self,
+        description: SpecDescription,
+        graph: _Graph,
+        constants: Mapping[int, Named],
+        pin: Callable[[PyObject, str], int],
+    ) -> None:
+        self._description, self._pin = description, pin
+        self._graph, self._constants = graph, constants
+        self.held: dict[int, PyObject] = {}
+        """What the roots lead to, by `id`, other than through the default of a field."""
+        self._roots: list[PyObject] = []
+        self._cached: set[int] = set()
+
+    def add_roots(self, *roots: PyObject) -> None:
+        """Queue globals, classes or functions for the next `pin_new`."""
+        self._roots += roots
+
+    def exclude_cached(self, ids: Iterable[int]) -> None:
+        """Do not pin these parts of cached values, since another run may compute other objects."""
+        self._cached.update(ids)
+
+    def pin_new(self) -> None:
+        """Pin what the roots lead to.  Call it after the search that has added them."""
+        # First extend `held` by all that the new roots hold.
+        while self._roots:
+            if id(obj := self._roots.pop()) not in self.held:
+                self.held[id(obj)] = obj
+                self._roots += self._parts(obj)
+        for key, (obj, name) in self._constants.items():
+            cls = class_of(obj)
+            is_unique = cls.__eq__ is object.__eq__ and leaf_key(obj) is None
+            is_shared = key in self.held or cls is object
+            if is_unique and is_shared and key not in self._cached:
+                self._pin(obj, name)
+
+    def _parts(self, obj: PyObject) -> list[PyObject]:
+        """Return what a watched object holds, except the defaults of fields."""
+        owners = [self._description.root] if is_a(obj, type) else []
+        defaults: set[str] = set()
+        for owner in owners:
+            owners += owner.components.values()
+            if obj in owner.cls.__mro__:
+                defaults.update(owner.fields, owner.components)
+        children = self._graph.get(id(obj), ())
+        return [child for child, name in children if last_attribute(name) not in defaults]
+
+
+class _UseGuard:
+    """Rejects the spec if a run enters a function that names an object that cannot be watched.
+
+    A user's library may hold such an object for code that the spec never calls, which is harmless.
+    See `test_a_global_that_cannot_be_watched_is_refused_when_used`.
+    """
+
+    def __init__(self, description: SpecDescription, user_modules: Container[object]) -> None:
+        self._description, self._user_modules = description, user_modules
+        self.unwatchable: dict[int, Unfreezable] = {}
+        """The input of `forbid_holders`: the error for each such object, by its `id`."""
+        self.forbidden: dict[str | CodeType, Unfreezable] = {}
+        """Its output: the names and the functions that lead to those objects."""
+
+    def forbid_holders(self, graph: _Graph, reached: Mapping[int, PyObject]) -> None:
+        """Find the globals, class attributes and functions that hold an unwatchable object."""
+        # Reverse the edges: for each object, the `id` of each holder and its attribute there.
+        holders = defaultdict[int, list[tuple[int, str]]](list)
+        for parent, children in graph.items():
+            for child, name in children:
+                holders[id(child)].append((parent, last_attribute(name)))
+        # Walk up from each unwatchable object, as far as a class or a function.
+        pending = [*self.unwatchable.items()]
+        for key, error in pending:
+            for parent, name in holders.pop(key, ()):
+                holder = reached.get(parent)
+                if is_a(holder, type):
+                    self.forbidden[name] = error
+                elif type(holder) is FunctionType:
+                    self.forbidden[holder.__code__] = error
+                else:
+                    pending.append((parent, error))
+        tainted = dict(pending)
+        for namespace in self._description.namespaces:
+            for name, obj in namespace.items():
+                if id(obj) in tainted:
+                    self.forbidden[name] = tainted[id(obj)]
+
+    def trace(self, run: Callable[[], PyObject]) -> PyObject:
+        """Return `run()`.  Raises: `SpecError` if code runs that names an unwatchable object."""
+        called: dict[CodeType, None] = {}
+
+        def note_call(frame: types.FrameType, event: PyObject, argument: object) -> PyObject:
+            if frame.f_globals.get("__name__") in self._user_modules:
+                called[frame.f_code] = None
+            return previous and previous(frame, event, argument)  # such as a debugger
+
+        previous = sys.gettrace()
+        sys.settrace(note_call)
+        try:
+            return run()
+        finally:  # The use explains any other error, so it takes precedence.
+            sys.settrace(previous)
+            for code in called:
+                for word in (code, *code.co_names, *code.co_consts):
+                    if error := self.forbidden.get(word):
+                        _, span = _locate(self._description, _GlobalUse(code, str(word)))
+                        raise SpecError(UnsupportedValue(code.co_name, *error.args, span=span))
+
+
 class GlobalsSnapshot:
     """Finds and copies globals, class attributes, default arguments and what they contain.
 
-    `pin` is `Heap.pin`.  Three sets of modules are nested: `_spec_modules`, whose globals must
-    never change, within `_namespaces`, which are watched whole, within `_modules`, the user's.
-
-    Five tables are keyed by `id`.  They only grow, and each answers one question about an object:
-
-        _children   Does `strict` or `library` watch it?  If so, it is not copied again.
-        _reached    Has the second search dealt with it?  The first one follows no names in code.
-        constants   Is it watched data, which a state may share?  The watcher fills this table.
-        held        Does a global lead to it through `_children`, without a field's default?
-        _cached     Did it first appear in a cache?  Another run may then compute another object.
-
-    What is pinned is in `constants`, not in `_cached`, and in `held` unless it is a bare `object`.
+    The constructor takes the snapshot; `pin` is `Heap.pin`.  Each run must be within `guarded`, and
+    be followed by `update_libraries` if `may_have_libraries`.  The other public methods may be
+    called in any order.  An object that is watched stays so, in the same group.
 
     The standard library's modules, classes and functions are taken to be constant.
     Raises: `SpecError` if the code may name an object whose changes cannot be detected.
     """
 
     def __init__(self, description: SpecDescription, pin: Callable[[PyObject, str], int]) -> None:
-        self._description, self._pin = description, pin
-        self._modules = {namespace.get("__name__") for namespace in description.namespaces}
-        """The names of the user's modules, as opposed to installed ones."""
+        self._description = description
+        self._user_modules = {namespace.get("__name__") for namespace in description.namespaces}
+        """The names of the modules that are not installed.  They include `_whole_modules`."""
         self._children: dict[int, list[Named]] = {}
         """What each watched object refers to, by its `id`.  An entry prevents a second watch."""
 
@@ -119,53 +232,52 @@ class GlobalsSnapshot:
 
         # The state of the two searches
         self._entered_modules: set[str] = set()
-        """The modules, other than `_namespaces`, whose code may run."""
+        """The modules, other than `_whole_modules`, whose code may run."""
         self._spec_modules = {
             namespace.get("__name__")
             for namespace in description.namespaces
             for cls in filter(is_spec_class, namespace.values())
             if cls.__module__ == namespace.get("__name__")
         }
-        self._namespaces = {
+        """The modules that declare a spec.  All are among `_whole_modules`."""
+        self._whole_modules = {
             namespace.get("__name__"): namespace
             for namespace in description.namespaces
             if namespace.get("__name__") in self._spec_modules or not namespace.get("__package__")
         }
         """The modules that are watched whole.  Of a package, only what code names is watched."""
-        self._watcher = ObjectWatcher(description, self._modules, self._namespaces)
+        self._watcher = ObjectWatcher(description, self._user_modules, self._whole_modules)
         self.constants = self._watcher.constants
         """The watched containers, functions and instances with their names, by `id`.
 
-        Unlike `held`, it includes the defaults of fields.  It grows during the search, and
-        `instances.py` and the spec's caches keep references to it, so it must never be replaced.
+        Only the watcher adds to it.  Other modules keep this dict, to see what it gains.
         """
         self._reached: dict[int, PyObject] = {}
         """The objects that the second search has met, by `id`, which this keeps unique."""
-        self._unwatchable: dict[int, Unfreezable] = {}
-        """The objects of the user's libraries that reject the spec only once they are used."""
-        self._forbidden: dict[str | CodeType, Unfreezable] = {}
-        """The names and the functions that lead to those objects; see `_traced`."""
-        self.held: dict[int, PyObject] = {}
-        """What modules, classes and caches hold, by `id`, apart from the defaults of fields."""
+
+        # What is derived from the searches
         root = description.root
         self.sentinels = find_sentinels(root.cls, {*root.fields, *root.components})
         """The pinned objects that keep their identity even within the default of a field."""
-        self._roots: list[PyObject] = [*self.sentinels.values()]
-        """The globals and definitions that have been found, but whose parts are not yet pinned."""
-        self._cached: set[int] = set()
-        """The `id`s of the parts of cached values, which `_pin_constants` leaves out."""
+        self._pinner = _ConstantPinner(description, self._children, self.constants, pin)
+        self._pinner.add_roots(*self.sentinels.values())
+        self.held = self._pinner.held
+        """What modules, classes and caches hold, by `id`, apart from the defaults of fields."""
+        self._guard = _UseGuard(description, self._user_modules)
         self._take_snapshot()
 
     def _take_snapshot(self) -> None:
         """Run both searches, and pin what they have found."""
         root = self._description.root
         # An object stays in the first group that finds it, so the strict group goes first.
-        self._watch_user_modules(self.strict)
-        self._watch_user_modules(self.library)
-        self._search([_Reached(root.cls, root.cls.__name__, self.strict, is_required=True)])
-        self._pin_constants()
-        if self._unwatchable:
-            self._forbid_names()
+        self._search_from_globals(self.strict)
+        self._search_from_globals(self.library)
+        self._search_through_code(
+            [_Reached(root.cls, root.cls.__name__, self.strict, is_required=True)]
+        )
+        self._pinner.pin_new()
+        if self._guard.unwatchable:
+            self._guard.forbid_holders(self._children, self._reached)
 
     @property
     def has_unanalysed_code(self) -> bool:
@@ -173,7 +285,7 @@ class GlobalsSnapshot:
 
         It can become true during the search, when `watch_class` or a late import enters a module.
         """
-        modules, sources = self._modules | self._entered_modules, self._description.sources
+        modules, sources = self._user_modules | self._entered_modules, self._description.sources
         # Only the modules with a source have been instrumented.
         return len(modules) > len(sources)
 
@@ -190,23 +302,23 @@ class GlobalsSnapshot:
 
     # The searches
 
-    def _watch_user_modules(self, group: ShallowCopies) -> None:
-        """Search from the globals of those of the user's modules that belong to a group."""
+    def _search_from_globals(self, group: ShallowCopies) -> None:
+        """Run the first search, from the globals of those `_whole_modules` that are in a group."""
         pending: list[tuple[PyObject, str, ShallowCopies]] = []
-        for module, namespace in self._namespaces.items():
+        for module, namespace in self._whole_modules.items():
             if self._group_of_module(module) is group:
-                self._roots += namespace.values()
+                self._pinner.add_roots(*namespace.values())
                 group.watch(namespace, "", namespace)
                 pending += [(*entry, group) for entry in variables(namespace, "")]
         for obj, name, inherited in pending:
-            if id(obj) not in self._children and not self._watcher.is_from_library(obj):
+            if id(obj) not in self._children and not self._watcher.is_watched_only_if_named(obj):
                 copies = self._group(obj, inherited)
                 with suppress(Unfreezable):  # That matters only if the spec may use the object.
                     self._children[id(obj)] = self._watcher.watch(obj, name, copies)
                     pending += [(*child, copies) for child in self._children[id(obj)]]
 
-    def _search(self, roots: Iterable[_Reached]) -> list[_Reached]:
-        """Watch what the roots hold and what their functions name, and return what is new.
+    def _search_through_code(self, roots: Iterable[_Reached]) -> list[_Reached]:
+        """Run the second search: watch what the roots hold or name, and return what is new.
 
         What the user's code names comes first, since the strictest rules apply to it.
         """
@@ -222,80 +334,27 @@ class GlobalsSnapshot:
                     (required if child.is_required else optional).append(child)
         return reached
 
-    def _forbid_names(self) -> None:
-        """Find the globals, class attributes and functions that hold an unwatchable object."""
-        # Reverse the edges: for each object, the `id` of each holder and its attribute there.
-        holders = defaultdict[int, list[tuple[int, str]]](list)
-        for parent, children in self._children.items():
-            for child, name in children:
-                holders[id(child)].append((parent, name.rpartition(".")[2]))
-        # Walk up from each unwatchable object, as far as a class or a function.
-        pending = [*self._unwatchable.items()]
-        for key, error in pending:
-            for parent, name in holders.pop(key, ()):
-                holder = self._reached.get(parent)
-                if is_a(holder, type):
-                    self._forbidden[name] = error
-                elif type(holder) is FunctionType:
-                    self._forbidden[holder.__code__] = error
-                else:
-                    pending.append((parent, error))
-        tainted = dict(pending)
-        for namespace in self._description.namespaces:
-            for name, obj in namespace.items():
-                if id(obj) in tainted:
-                    self._forbidden[name] = tainted[id(obj)]
-
     def guarded(self, run: Callable[[], PyObject]) -> PyObject:
         """Return `run()`, and watch each library from its import onwards.  Raises: `SpecError`."""
         sys.meta_path.insert(0, self._import_hook)
         try:
-            return self._traced(run) if self._forbidden else run()
+            return self._guard.trace(run) if self._guard.forbidden else run()
         finally:
             sys.meta_path.remove(self._import_hook)
-
-    def _traced(self, run: Callable[[], PyObject]) -> PyObject:
-        """Return `run()`.  Raises: `SpecError` if code runs that names an unwatchable object.
-
-        A user's library may hold such an object for code that the spec never calls.  So the run is
-        traced, and only the functions that it has entered are searched for forbidden names.
-        """
-        called: dict[CodeType, None] = {}
-
-        def note_call(frame: types.FrameType, event: PyObject, argument: object) -> PyObject:
-            if frame.f_globals.get("__name__") in self._modules:
-                called[frame.f_code] = None
-            return previous and previous(frame, event, argument)  # such as a debugger
-
-        previous = sys.gettrace()
-        sys.settrace(note_call)
-        try:
-            return run()
-        finally:  # The use explains any other error, so it takes precedence.
-            sys.settrace(previous)
-            for code in called:
-                for word in (code, *code.co_names, *code.co_consts):
-                    if error := self._forbidden.get(word):
-                        _, span = self._place(_GlobalUse(code, str(word)))
-                        raise SpecError(UnsupportedValue(code.co_name, *error.args, span=span))
 
     def _enter(self, item: _Reached) -> list[_Reached]:
         """Watch an object, and return those that it holds or names.  Raises: `SpecError`."""
         obj, name, copies, use, is_required = item
         if _is_definition(obj):
-            self._roots.append(obj)  # A closure is no root, since it may belong to a default.
+            self._pinner.add_roots(obj)  # not a closure, which may belong to a default
             # From an installed class or function onwards, an unwatchable object is skipped.
-            is_required &= obj.__module__ in self._modules
+            is_required &= obj.__module__ in self._user_modules
         if id(obj) not in self._children:
             try:
                 self._children[id(obj)] = self._watcher.watch(obj, name, copies)
             except Unfreezable as error:
-                # In a library of the user's, `guarded` rejects the spec only on actual use.
-                if is_required and copies is self.library:
-                    self._unwatchable[id(obj)] = error
-                elif is_required:
-                    step, span = self._place(use)
-                    raise SpecError(UnsupportedValue(step, *error.args, span=span)) from None
+                if is_required:
+                    self._refuse(item, error)
             except Exception:  # A library's lazy proxy may raise anything when it is inspected.
                 if is_required:
                     raise
@@ -308,12 +367,20 @@ class GlobalsSnapshot:
             successors += self._enter_globals(obj, is_required=is_required)
         return successors
 
+    def _refuse(self, item: _Reached, error: Unfreezable) -> None:
+        """Reject the spec for an unwatchable object: at once, or for a library's on its use."""
+        if item.copies is self.library:
+            self._guard.unwatchable[id(item.obj)] = error
+        else:
+            step, span = _locate(self._description, item.use)
+            raise SpecError(UnsupportedValue(step, *error.args, span=span)) from None
+
     def _enter_module(self, module: types.ModuleType) -> list[_Reached]:
-        """Watch the variables of a module, add them all to `_roots`, and return them."""
+        """Watch the variables of a module, make them roots for pinning, and return them."""
         prefix, group = self._watch_module(vars(module)), self._group_of_module(module.__name__)
         reached: list[_Reached] = []
         for obj, name in variables(vars(module), prefix):
-            self._roots.append(obj)
+            self._pinner.add_roots(obj)
             reached.append(_Reached(obj, name, group))
         return reached
 
@@ -325,24 +392,26 @@ class GlobalsSnapshot:
         self._watch_late_imports()
 
     def _watch_new_global(self, obj: PyObject, name: str) -> None:
-        self._roots.append(obj)
-        self._search([_Reached(obj, name, self.library)])
+        self._pinner.add_roots(obj)
+        self._search_through_code([_Reached(obj, name, self.library)])
 
     def _watch_late_imports(self) -> None:
         """Follow the `import` statements within functions again, now that more have run."""
-        new, self._module_count = [*sys.modules][self._module_count :], len(sys.modules)
+        new = [*sys.modules][self._module_count :]  # They are in the order of their import.
+        self._module_count = len(sys.modules)
         if any(map(self._watcher.is_watched, new)):
             for obj in [*self._reached.values()]:
                 if is_a(obj, FunctionType):
-                    self._search(self._enter_globals(obj, is_required=False))
-            self._pin_constants()
+                    self._search_through_code(self._enter_globals(obj, is_required=False))
+            self._pinner.pin_new()
 
     def _enter_globals(self, function: FunctionType, *, is_required: bool) -> list[_Reached]:
         """Like `_enter_module`, for the globals of any module that a function may name."""
-        home, others = function.__globals__.get("__name__"), list[Mapping[str, object]]()
+        home = function.__globals__.get("__name__")
+        others: list[Mapping[str, object]] = []
         if not self._watcher.is_watched(home):
             return []
-        if home in self._namespaces:
+        if home in self._whole_modules:
             # Any name or string may denote a global of any module, as in `getattr(m, "x")`.  The
             # made-up namespace has `os.environ` watched, although `os` is taken to be constant.
             others = [*self._description.namespaces, {"environ": os.environ, "__name__": home}]
@@ -352,9 +421,10 @@ class GlobalsSnapshot:
             if not self._watcher.is_watched(module):
                 continue
             prefix, group = self._watch_module(namespace), self._group_of_module(module)
-            is_strict = is_required and module in self._modules
+            is_strict = is_required and module in self._user_modules
             for word in filterfalse(is_special, names):
-                self._roots.append(obj := namespace[word])
+                obj = namespace[word]
+                self._pinner.add_roots(obj)
                 use = _GlobalUse(names[word], word)
                 reached.append(_Reached(obj, prefix + word, group, use, is_strict))
         return reached
@@ -362,7 +432,7 @@ class GlobalsSnapshot:
     def _watch_module(self, namespace: Mapping[str, object]) -> str:
         """Watch the variables of a library; return their prefix, or else nothing."""
         module = str(namespace.get("__name__"))
-        if module in self._namespaces:
+        if module in self._whole_modules:
             return ""
         if module not in self._entered_modules:
             self._entered_modules.add(module)
@@ -374,47 +444,10 @@ class GlobalsSnapshot:
 
         Call it before the parts of an instance are stored.  It is cheap for a known class.
         """
-        is_new = id(cls) not in self._reached and cls.__module__ not in self._namespaces
+        is_new = id(cls) not in self._reached and cls.__module__ not in self._whole_modules
         if is_new and self._watcher.is_watched(cls.__module__):
-            self._search([_Reached(cls, cls.__name__, self.library)])
-            self._pin_constants()
-
-    def _pin_constants(self) -> None:
-        """Pin the constants that `==` compares by identity."""
-        # First extend `held` by all that the new roots hold.
-        while self._roots:
-            if id(obj := self._roots.pop()) not in self.held:
-                self.held[id(obj)] = obj
-                self._roots += self._parts(obj)
-        for key, (obj, name) in self.constants.items():
-            cls = class_of(obj)
-            is_unique = cls.__eq__ is object.__eq__ and leaf_key(obj) is None
-            if is_unique and key not in self._cached and (key in self.held or cls is object):
-                self._pin(obj, name)
-
-    def _parts(self, obj: PyObject) -> list[PyObject]:
-        """Return what a watched object holds, except the defaults of fields."""
-        owners = [self._description.root] if is_a(obj, type) else []
-        defaults: set[str] = set()
-        for owner in owners:
-            owners += owner.components.values()
-            if obj in owner.cls.__mro__:
-                defaults.update(owner.fields, owner.components)
-        children = self._children.get(id(obj), ())
-        return [child for child, name in children if name.rpartition(".")[2] not in defaults]
-
-    def _place(self, use: _GlobalUse | None) -> tuple[str, Span]:
-        """Return the function and the line in which a global is named."""
-        source = None if use is None else self._description.sources.get(use.code.co_filename)
-        if use is None or source is None:
-            return self._description.root.cls.__name__, self._description.init.span
-        named = (
-            instruction.positions
-            for instruction in dis.get_instructions(use.code)
-            if instruction.argval == use.name
-        )
-        line = getattr(next(named, None), "lineno", None) or use.code.co_firstlineno
-        return use.code.co_name, source.line_span(line)
+            self._search_through_code([_Reached(cls, cls.__name__, self.library)])
+            self._pinner.pin_new()
 
     # Objects that runs bring to light
 
@@ -441,7 +474,7 @@ class GlobalsSnapshot:
             if id(obj) not in seen and id(obj) not in self._children:
                 seen[id(obj)] = obj
                 pending += self._watcher.watch(obj, place, copies)
-        self._cached.update(seen)
+        self._pinner.exclude_cached(seen)
         return [*seen.values()]
 
     @property
@@ -475,12 +508,25 @@ class GlobalsSnapshot:
             for obj, path in values
             if id(obj) not in self._reached and not is_immutable(obj)
         )
-        self._cached.update(id(item.obj) for item in self._search(roots))
+        self._pinner.exclude_cached(id(item.obj) for item in self._search_through_code(roots))
 
     def holders(self, obj: PyObject) -> set[int]:
         """Return the `id`s of the watched objects that refer to an object."""
         parts = self._children.items()
         return {key for key, children in parts for child, _ in children if child is obj}
+
+
+def _locate(description: SpecDescription, use: _GlobalUse | None) -> tuple[str, Span]:
+    """Return the function and the line in which a global is named."""
+    if use is None or use.code.co_filename not in description.sources:
+        return description.root.cls.__name__, description.init.span
+    named = (
+        instruction.positions
+        for instruction in dis.get_instructions(use.code)
+        if instruction.argval == use.name
+    )
+    line = getattr(next(named, None), "lineno", None) or use.code.co_firstlineno
+    return use.code.co_name, description.sources[use.code.co_filename].line_span(line)
 
 
 def _is_definition(obj: PyObject) -> bool:

@@ -15,7 +15,7 @@ which only `calls` is shown, and container 1 is `memo`:
     a run, then `accept_changes`            1       {1: 2}   {0: {calls: 1}, 1: {1: 2}}
     the same again, then `add_statistics`   2       {1: 2}   {0: {calls: 2}, 1: {1: 2}}
     any further run and `accept_changes`    2       {1: 2}   the same, called `v` below
-    `install(masked(v, mask))`              mask    {1: 2}   {0: {calls: mask}, 1: {1: 2}}
+    `install` of `v`, masked                mask    {1: 2}   {0: {calls: mask}, 1: {1: 2}}
     `install(ORIGINAL)`                     0       {}       {0: {calls: 0}, 1: {}}
 
 The invariant is that `_originals` has every container that any version has, and never loses or
@@ -37,8 +37,6 @@ from modelcheck.engines.python.tier.shallow_copies import (
     ShallowCopies,
     StatisticRead,
     are_equal,
-    is_special,
-    items_of,
 )
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.structure import (
@@ -108,6 +106,9 @@ class VersionedCopies(ShallowCopies):
     The base class has three lists with an entry for each container: `_live` has the container,
     `_copies` its contents in the current version, and `_sources` its owner and its name.  A *probe*
     is a function that watches what `==` would miss, such as the order of a dict.
+
+    Each run is followed by `accept_changes`, and by `rewind_if_audited` if that reports nothing.
+    An audit is a `preserving_version` block, with a `start_runs_from` for each version to try.
     """
 
     def __init__(self) -> None:
@@ -118,12 +119,12 @@ class VersionedCopies(ShallowCopies):
         """The variables that hold a counter or a log."""
         self._logs: set[int] = set()
         """The indexes of the lists and deques that are logs."""
-        self._fixed: Version | None = None
+        self._audited_version: Version | None = None
         """The version that is restored after each run, during an audit."""
         self.first_versions: list[Version] = []
         """The first distinct versions."""
         self._untested: deque[Version] = deque(maxlen=_MAX_VERSIONS)
-        """The latest versions, until `take_untested` hands them out."""
+        """The latest versions, until `take_new_versions` hands them out."""
         self._before_imports: tuple[int, int] | None = None
         """The numbers of containers and of probes before the current run's first import, if any."""
 
@@ -131,6 +132,7 @@ class VersionedCopies(ShallowCopies):
         """Make a version of what a run has changed, and return the change if it must be examined.
 
         A change that cannot be undone is returned but not accepted, so `changed` still names it.
+        That is how the audit tells the two apart.
         """
         self._before_imports = None
         self._reset_statistics()
@@ -139,9 +141,10 @@ class VersionedCopies(ShallowCopies):
             return None
         new_items = self._commit()
         self._queue_version()
-        if new_items is None:
-            return Change(name, [])
-        # Within an audit, `reinstall_fixed` is about to undo the change.
+        is_irreversible = new_items is None
+        if is_irreversible:
+            return Change(name, new_items=[])
+        # Within an audit, `rewind_if_audited` is about to undo the change.
         return None if self.is_audited else Change(name, new_items)
 
     def _commit(self) -> list[tuple[PyObject, str]] | None:
@@ -149,15 +152,9 @@ class VersionedCopies(ShallowCopies):
 
         Return `None`, and accept nothing, if `install` could not undo some change.
         """
-        changed = {
-            index
-            for index, live in enumerate(self._live)
-            if not are_equal(live, self._copies[index])
-        }
-        for _, container in self._changed_probes():
-            if container is None:
-                return None
-            changed.add(container)
+        changed = self._changed_indexes()
+        if changed is None:
+            return None
         added: list[tuple[PyObject, str]] = []
         for index in sorted(changed):
             self._originals.setdefault(index, self._copies[index])
@@ -165,26 +162,17 @@ class VersionedCopies(ShallowCopies):
         self._refresh_probes()
         return added
 
-    def _copy_again(self, index: int) -> list[tuple[PyObject, str]]:
-        """Replace the copy of a container, and return the items that it has gained."""
-        live, (_, name, is_namespace) = self._live[index], self._sources[index]
-        known = {*map(id, items_of(self._copies[index]))}
-        self._copies[index] = live.copy()
-        self._probe_order(index)
-        if is_namespace:
-            named = [(live[key], name + key) for key in live if not is_special(key)]
-        else:
-            named = [(item, f"{name}[...]") for item in items_of(live)]
-        return [(item, path) for item, path in named if id(item) not in known]
-
     @contextmanager
     def initialising(self, on_new_item: Callable[[PyObject, str], None]) -> Generator[None]:
         """Let the block, an import, complete the originals of what the same run has imported.
 
         In `import a.b`, the package `a` is copied before `b` registers itself there.  That is no
-        change, unless an earlier run has seen `a`, or this run has already changed it.
+        change, unless an earlier run has seen `a`, or this run has already changed it.  The two
+        sides are `test_the_imports_of_one_run_may_initialise_each_other` and
+        `test_a_change_by_the_run_that_first_imports_a_library_is_seen`.
         """
-        self._before_imports = self._before_imports or (len(self._live), len(self._probes))
+        if self._before_imports is None:  # The lists only grow, so all that follows is this run's.
+            self._before_imports = len(self._live), len(self._probes)
         first, first_probe = self._before_imports
         is_unchanged = are_equal(
             (self._live[first:], self._current_probes(first_probe)),
@@ -217,26 +205,25 @@ class VersionedCopies(ShallowCopies):
             if are_equal(old, now):
                 continue
             if is_a(now, dict) and old.keys() == now.keys():  # perhaps counters
-                # Within lists, identical objects are equal without a call of their `==`.
-                variables = {
-                    _Variable(index, key) for key in now if not are_equal([old[key]], [now[key]])
-                }
+                variables = _changed_variables(index, old, now)
                 if any(type(now[variable.key]) not in _NUMBERS for variable in variables):
                     return False
             elif type(now) in {list, deque}:  # perhaps a log
                 variables = self._variables_of(live)
                 # A closure, say, could read the log without going through a variable.
-                owners = {id(self._sources[variable.container].owner) for variable in variables}
-                if not (owners and holders(live) <= owners):
+                if not (variables and holders(live) <= self._owner_ids(variables)):
                     return False
                 self._logs.add(index)
             else:
                 return False
             self._statistics |= variables
-            # `masked` changes the dicts of these variables, so `install` must restore them too.
+            # Masking changes the dicts of these variables, so `install` must restore them too.
             dicts = {container: self._copies[container] for container, _ in variables}
             self._originals = dicts | self._originals
         return True
+
+    def _owner_ids(self, variables: set[_Variable]) -> set[int]:
+        return {id(self._sources[variable.container].owner) for variable in variables}
 
     def _variables_of(self, obj: PyObject) -> set[_Variable]:
         """Return the watched variables that hold an object."""
@@ -261,7 +248,7 @@ class VersionedCopies(ShallowCopies):
             self._live[index].clear()
             self._live[index].extend(self._copies[index])
 
-    def masked(self, version: Version, mask: WriteOnly) -> Version:
+    def with_statistics_masked(self, version: Version, mask: WriteOnly) -> Version:
         """Return a version with `mask` in the place of every counter and log."""
         version = self._originals | version
         for index, key in self._statistics:
@@ -291,43 +278,52 @@ class VersionedCopies(ShallowCopies):
             self._copies[index] = version.get(index, original)
         self._write_back(self._originals)
 
+    def undo_accepted_changes(self) -> None:
+        """Give the containers that have versions their original contents."""
+        self.install(ORIGINAL)
+
     def restore(self) -> bool:
         """Return to the original, also from changes that have not been accepted."""
-        self.install(ORIGINAL)
+        self.undo_accepted_changes()
         return super().restore()
 
     # The audit
 
     @contextmanager
-    def audit(self) -> Generator[Version]:
+    def preserving_version(self) -> Generator[Version]:
         """Yield the current version, and return to it afterwards.  Audits must not nest."""
         current = self.version()
         try:
             yield current
         finally:
-            self._fixed = None
+            self._audited_version = None
             self.install(current)
 
-    def fix(self, version: Version) -> None:
-        """Have each of the following runs start from a version.  Call it only within `audit`."""
+    def start_runs_from(self, version: Version) -> None:
+        """Have each run start from a version, until the enclosing `preserving_version` ends."""
         self.install(version)
-        self._fixed = version
+        self._audited_version = version
 
     @property
     def is_audited(self) -> bool:
-        """Whether an audit has fixed a version."""
-        return self._fixed is not None
+        """Whether `start_runs_from` is in force."""
+        return self._audited_version is not None
 
-    def reinstall_fixed(self) -> None:
+    def rewind_if_audited(self) -> None:
         """Undo the accepted changes of a run, if it is one of an audit."""
-        if self._fixed is not None:
-            self.install(self._fixed)
+        if self._audited_version is not None:
+            self.install(self._audited_version)
 
-    def take_untested(self) -> list[Version]:
+    def take_new_versions(self) -> list[Version]:
         """Return the versions that have been queued since the last call."""
         versions = [*self._untested]
         self._untested.clear()
         return versions
+
+
+def _changed_variables(container: int, old: PyObject, now: PyObject) -> set[_Variable]:
+    # Within lists, identical objects are equal without a call of their `==`.
+    return {_Variable(container, key) for key in now if not are_equal([old[key]], [now[key]])}
 
 
 def _is_same_version(first: Version, second: Version) -> bool:

@@ -10,17 +10,13 @@ owner or of its `__dict__`, so a change can be undone.  `copies.probe(name, func
 that the function's result stays the same.  Such a change cannot be undone, so it rejects the spec
 even in a library's cache.
 
-Names are not only for diagnostics.  A name that ends in a dot tells `copies.watch` that the
-container is a namespace.  `globals_snapshot.py` takes what follows the last dot of a child's name
-for its attribute, and `_visit_container` recognises lookup tables by name.
-
 The invariant is that every change within an object shows in its own copy or probe, or lies within
 a returned child.  If neither is possible, `watch` raises `Unfreezable`.  Python's own modules and
 the `_INERT_` tables are trusted not to change, so a wrong entry there can give a false `holds`.
 
 To support a new kind of object, add a case to `_visit`, or to `_visit_opaque` if its class is
-written in C.  The tests are in `tests/verdicts/test_python_tier.py` and
-`tests/verdicts/test_library_state.py`.
+written in C.  Test a change to it in `test_a_global_that_is_no_cache_is_rejected`, and a harmless
+use in `test_using_a_global_without_changing_it_is_accepted` (both in `tests/verdicts/`).
 """
 
 from __future__ import annotations
@@ -63,7 +59,11 @@ from modelcheck.runtime.structure import (
 )
 
 Named: TypeAlias = tuple[PyObject, str]
-"""An object, and an expression that names it."""
+"""An object, and an expression that names it, such as `Config.limits['a']`.
+
+A name is never empty and ends in no dot.  The name of an attribute ends in `.attribute`, for
+`last_attribute`.  A global has its plain name, by which `_visit_container` knows a lookup table.
+"""
 
 _INERT_CLASSES: Final = (
     SystemRandom,  # It has no state, and `input_guard.py` refuses its use.
@@ -88,8 +88,11 @@ _CONTAINERS: Final = (dict, list, set, deque, bytearray)
 class ObjectWatcher:
     """Watches one object at a time.
 
-    `modules` has the names of the user's modules, and `whole_modules` those of them whose globals
-    are all watched, whether or not any code names them.
+    A module is of one of three kinds:
+
+        the user's  listed in `modules`; if also in `whole_modules`, even unused globals count
+        trusted     Python's own or in `_INERT_PACKAGES`; its classes and functions are skipped
+        a library   any other imported module, except `__main__`
     """
 
     def __init__(
@@ -109,7 +112,7 @@ class ObjectWatcher:
         self.may_clear_caches = False
         """Whether any watched code or object refers to a `cache_clear`."""
 
-    def is_from_library(self, obj: PyObject) -> bool:
+    def is_watched_only_if_named(self, obj: PyObject) -> bool:
         """Return whether an object is to be watched only if some code may name it.
 
         The snapshot's first search, from all the user's globals, stops at such an object.  Its
@@ -166,7 +169,12 @@ class ObjectWatcher:
         return [*self._visit(obj, name, copies)]
 
     def _visit(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
-        """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`."""
+        """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`.
+
+        Containers precede enums, since a member may also be a tuple.  The last case takes every
+        kind that is not listed, so an unknown object is watched or refused.  Only an inert object
+        or a leaf, such as a number, is skipped there.
+        """
         cls = class_of(obj)
         if self.is_watched(cls.__module__):
             yield cls, cls.__name__
@@ -174,10 +182,7 @@ class ObjectWatcher:
             yield from ((getattr(obj, attribute, None), name) for attribute in _WRAPPED)
         elif is_a(obj, type):
             if self.is_watched(obj.__module__):
-                copies.watch(obj, f"{name}.", attributes_of(obj))
-                yield from variables(attributes_of(obj), f"{name}.")
-                yield from variables(obj.__members__ if issubclass(obj, Enum) else {}, f"{name}.")
-                yield from ((base, base.__name__) for base in obj.__bases__)
+                yield from _visit_class(obj, name, copies)
         elif is_annotate_function(obj) or obj is sys.modules:
             return  # They lead to the namespaces of classes and modules, which are watched as such.
         elif is_a(obj, FunctionType):
@@ -189,7 +194,7 @@ class ObjectWatcher:
             self.constants.setdefault(id(obj), (obj, name))
             yield obj.value, f"{name}.value"
             if self.is_watched(cls.__module__):
-                yield from _visit_attributes(obj, f"{name}.", copies)
+                yield from _visit_attributes(obj, name, copies)
         elif leaf_key(obj) is None and not self._is_inert(obj):
             yield from self._visit_instance(obj, name, copies)
 
@@ -214,7 +219,7 @@ class ObjectWatcher:
         elif is_a(obj, MappingProxyType):
             copies.probe(name, lambda: [*obj.items()])
         if self.is_watched(class_of(obj).__module__) and hasattr(obj, "__dict__"):
-            yield from _visit_attributes(obj, f"{name}.", copies)
+            yield from _visit_attributes(obj, name, copies)
         for key, item in obj.items() if is_a(obj, Mapping) else enumerate(obj):
             yield key, f"a key of {name}"
             is_indexed = is_a(key, (int, str, Sort)) and not is_a(obj, (set, frozenset))
@@ -235,7 +240,7 @@ class ObjectWatcher:
         code = function.__code__
         names_itself = code.co_name in (*code.co_names, *code.co_freevars)
         if vars(function) or names_itself or function.__module__ in self._whole_modules:
-            yield from _visit_attributes(function, f"{name}.", copies)
+            yield from _visit_attributes(function, name, copies)
         defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
         yield from ((default, f"a default argument of {name}") for default in defaults)
         if is_generated(function) and is_special(function.__name__):
@@ -263,7 +268,8 @@ class ObjectWatcher:
         is_users = shape.cls.__module__ in self._modules
         names = [name if key[0] == "_" and not is_users else f"{name}.{key}" for key in shape.names]
         # The contents come before the attributes, and go by the name of the object itself.
-        yield from zip(children, [name] * (len(children) - len(names)) + names, strict=True)
+        item_names = [name] * (len(children) - len(names))
+        yield from zip(children, item_names + names, strict=True)
 
     def _visit_opaque(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterable[Named]:
         """Watch an object that cannot be decomposed.  Raises: `Unfreezable` if there is no way."""
@@ -333,9 +339,22 @@ def _settings(context: Context) -> str:
     return repr(copy)
 
 
-def _visit_attributes(obj: PyObject, prefix: str, copies: ShallowCopies) -> Iterator[Named]:
+def _visit_class(cls: type, name: str, copies: ShallowCopies) -> Iterator[Named]:
+    yield from _visit_attributes(cls, name, copies)
+    if issubclass(cls, Enum):
+        yield from variables(cls.__members__, f"{name}.")
+    yield from ((base, base.__name__) for base in cls.__bases__)
+
+
+def _visit_attributes(obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
+    prefix = f"{name}."  # The dot has `copies` report each attribute by its own name.
     copies.watch(obj, prefix, attributes_of(obj))
     return variables(attributes_of(obj), prefix)
+
+
+def last_attribute(name: str) -> str:
+    """Return the attribute in which a child is held: `limits` for the name `Config.limits`."""
+    return name.rpartition(".")[2]
 
 
 def variables(namespace: Mapping[str, object], prefix: str) -> Iterator[Named]:

@@ -6,32 +6,14 @@ sequence of choices, and *freezes* the instance into the *target* state.  `expan
 actions and bindings, `run_choices` through the choices of one binding, and `_run` makes one run.
 
 A `Callee` is `@init` or an action, and a *binding* is one tuple of arguments for it.  Its *labels*
-stand for those arguments in a transition, and are the same in every copy of the state.  The
-*choices* are the results of `oneof`.  The spec's code is instrumented to use `control`: it obeys
-`is_reversed`, sets `saw_set_order` and `saw_ties`, and spends `fuel` on iterations of loops.
-
-Set order.  Sets are iterated in canonical order.  A binding that may have depended on it runs again
-in reverse order, and must have the same targets: `self.x = list({1, 2})[0]` gives 1 and then 2, and
-is rejected.  Only these two orders are tried, so a dependence on which they agree is missed.  If
-the targets differ only in the order of dicts, each keeps that of the reverse run as its *mirror*.
+stand for those arguments in a transition.  The *choices* are the results of `oneof`.
 
 A run ends in one of four ways.  It gives a target; a false `require` disables it; an exception
 makes it an evaluation error (`StepError`), which the search reports with a trace; or it does what a
 state cannot represent, such as changing a global, and the spec is *rejected* (`SpecError`).
 
-The invariant is that no run can affect a later one except through its target.  So `run_choices`
-ends every run with steps 3 and 4, even one that is disabled or raises:
-
-1. Thaw and call.  For the step cache, which passes a `Recording`, the run gets *lazy objects*,
-   which record the attributes that are read, through hooks on their classes.
-2. Freeze.  This still needs the hooks.
-3. `attributes.stop` removes the hooks.  `attributes.read_everything` does so too, but first makes
-   the lazy objects ordinary ones, for when they are used afterwards.
-4. `monitor.end_run` checks the globals, to which a hook would be a change.
-
-`steps.py` calls `expand`, and `step_cache.py` calls `run_choices` on a miss.  Both read what the
-runs have found in `needs_mirrors`, `sharers` and `tie_breakers`.  A *tie* is a choice between equal
-values, as in `max(d.values())` with `1` and `1.0`, which the order of a dict decides.
+The invariant is that no run can affect a later one except through its target.  `run_choices` keeps
+it by cleaning up and checking the globals after every run, even one that is disabled or raises.
 
 The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 `tests/verdicts/test_library_state.py`.
@@ -94,6 +76,28 @@ class Recording:
 UNRECORDED: Final = Recording(has_views=False, effects=None)
 
 
+class Findings:
+    """What runs report besides their targets.  The runner adds to it, and never reads it."""
+
+    def __init__(self) -> None:
+        self.needs_mirrors = False
+        """Whether reverse set order gives a successor of this state other orders of dicts.
+
+        `steps.py` clears it before each state.  While it is set, the step cache stores no effects.
+        """
+        self.tie_breakers: dict[Callee, None] = {}
+        """The methods that may have chosen among equal values by dict order, as an ordered set.
+
+        An example is `max(d.values())` with `1` and `1.0`.  `steps.py` clears the set before each
+        expansion, and repeats these methods with dicts reversed.
+        """
+        self.sharers: set[int] = set()
+        """The indexes of the methods that have led from a state without sharing to one with it.
+
+        It is never cleared.  The step cache lets the effects of these methods include sharing.
+        """
+
+
 def _instances(description: SpecDescription) -> PythonTierInstances:
     if description.graph_cause is None:
         return PythonTierInstances(description)
@@ -126,14 +130,19 @@ class MethodRunner:
         self.cache_audit = CacheAudit(self.instances, self.locator, self.output)
         self._rejections = Rejections(self.instances, self.locator, self.callee)
         self.control = description.control
+        """The flags that the spec's instrumented code shares with the checker.
+
+        That code iterates over sets backwards if `is_reversed`, spends `fuel` in loops, and sets
+        `saw_set_order` and `saw_ties` if the order of a set or of a dict may have mattered.
+        """
         self.control.has_default_dicts = description.observations.has_default_dicts
         self.branches = BranchLog(self.control.hits)
-        self.needs_mirrors = False
-        """Whether reverse set order gives a successor of this state other orders of dicts.
-
-        `steps.py` clears it before each state.  While it is set, the step cache stores no effects.
-        """
         self.chooser = choices.StepChooser(self.options)
+        self._recorder = ViewRecorder(self.instances, self.control)
+
+        # What to run.  Only `selection` changes.
+        self.selection: Selection | None = None
+        """The only action to run, during `StepRunner.selected_transitions`; otherwise `None`."""
         self._init = Callee(description.init, INIT_ACTION, self.options)
         self.actions = [
             Callee(method, n, self.options) for n, method in enumerate(description.actions)
@@ -143,29 +152,22 @@ class MethodRunner:
         self.untimed = [action for action in self.actions if not actions[action.index].timeout]
         self._blank = (ABSENT,) * self.instances.size
         """The state in which no field is set, from which `@init` starts."""
-        self._recorder = ViewRecorder(self.instances, self.control)
-        self.sharers: set[int] = set()
-        """The indexes of the methods that have led from a state without sharing to one with it.
 
-        It only grows.  The step cache runs these methods on states that it pads with an empty
-        suffix, so that their effects can include the new sharing.
-        """
+        # What the runs have found
+        self.findings = Findings()
         self.slow_modes = dict(description.observations.slow_modes)
         """The first location that is to blame for each slow mode, for the report."""
         if description.control.presumes_values:
             self.slow_modes.pop(SlowMode.IDENTITY, None)
-        self.tie_breakers: dict[Callee, None] = {}
-        """The methods whose runs may have broken a tie by the order of a dict, as an ordered set.
-
-        `steps.py` clears it before each expansion, and repeats these methods with dicts reversed.
-        """
-        self.selection: Selection | None = None
-        """The only action to run, during `StepRunner.selected_transitions`; otherwise `None`."""
 
     def run_isolated(
         self, state: InternedState | None, expand: Callable[[], list[Transition]]
     ) -> list[Transition]:
-        """Call `expand` in the context of a step, and then restore the caller's context."""
+        """Call `expand` in the context of a step, and then restore the caller's context.
+
+        This is the one point of re-entry: a claim or an audit may ask for steps while it runs.
+        See `test_a_claim_keeps_its_objects_while_it_asks_what_is_possible`.
+        """
         self.branches.state = state
         # A claim may be running, which asks through `possible` or `happened`.  Only one run can be
         # recorded by attribute at a time, so end the claim's recording.
@@ -184,7 +186,8 @@ class MethodRunner:
             with self.output:
                 return self.instances.globals.guarded(expand)
         except (SpecError, ComparedValue, HeldReference):
-            # A restart must not take this attempt's changes for the original.
+            # Each of these may restart the search in a more general mode, with the libraries still
+            # imported: `test_a_restart_forgets_the_changes_to_a_library`.
             library.restore()
             raise
         finally:
@@ -244,16 +247,19 @@ class MethodRunner:
         except errors.Unfreezable as error:
             raise SpecError(errors.UnsupportedValue(name, *error.args, span=span)) from None
         self._note_ties(callee)
-        if what := self.instances.monitor.end_run():
+        if changed_global := self.instances.monitor.end_run():
             self.cache_audit.examine_change(
-                what, name, span, lambda: select(callee, self.instances.instance_over(state))
+                changed_global,
+                name,
+                span,
+                lambda: select(callee, self.instances.instance_over(state)),
             )
         return bindings
 
     def _note_ties(self, callee: Callee) -> None:
         """Have `steps.py` repeat the method with dicts reversed, if it may have broken a tie."""
         if self.control.saw_ties or self.instances.heap.has_tied_values:
-            self.tie_breakers[callee] = None
+            self.findings.tie_breakers[callee] = None
             if self.instances.heap.has_tied_values:
                 self.slow_modes.setdefault(SlowMode.TIES, callee.method.span)
             self.control.saw_ties = False
@@ -277,7 +283,8 @@ class MethodRunner:
         control = self.control
         for callee in callees:
             for binding in self.bindings(callee, state or self._blank):
-                control.saw_set_order, start = False, len(transitions)
+                start = len(transitions)
+                control.saw_set_order = False
                 self.run_choices(callee, binding, state, transitions)
                 if control.saw_set_order and not control.is_reversed:
                     self.check_reverse_order(callee, binding, state, transitions[start:])
@@ -310,15 +317,17 @@ class MethodRunner:
             try:
                 outcome = self._run(callee, binding, state, recording)
             finally:
-                # `_run` needs lazy objects for freezing, but `end_run` must not see their hooks.
+                # A recorded run gets *lazy objects*, which note reads through hooks on their
+                # classes.  `_run` needs those for freezing, but to `end_run` they would be changes.
+                # See `test_a_class_is_unchanged_after_a_run_that_raises`.
                 self.instances.attributes.stop()
             # A reversed run is only a test, and does not count towards branch coverage.
             if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
                 self.branches.end_run(callee.index, outcome)
             self._note_ties(callee)
-            if what := self.instances.monitor.end_run():  # The next run may undo the change.
+            if changed_global := self.instances.monitor.end_run():  # The next run may undo it.
                 self.cache_audit.examine_change(
-                    what,
+                    changed_global,
                     callee.describe(labels),
                     callee.method.span,
                     lambda: self._call(callee, binding, self._fresh_instance(state)),
@@ -388,24 +397,31 @@ class MethodRunner:
             after = instances.state_after_action(before, instance)
         except Disabled:
             return None
-        except choices.STOPPING_EXCEPTIONS:
+        except choices.STOPPING_EXCEPTIONS:  # They end or restart the whole search.
             raise
-        except OutOfBounds as error:
-            return StepError(str(error), instances.unchecked_values(instance))
-        except choices.REJECTING_EXCEPTIONS as error:
-            step = callee.describe(binding.labels)
-            raise self.locator.rejection(error, step, callee.method.span) from None
         except errors.Unfreezable as error:
             self._reject_value(callee, binding, state, error)
-        except BaseException as error:  # noqa: BLE001  # all are evaluation errors
-            return StepError(self.locator.describe(error, callee.method.span.path), None)
-        starts_sharing, has_sharing = len(after) > len(before), len(after) > instances.size
+        except BaseException as error:  # noqa: BLE001  # user code may raise anything
+            return self._step_error(callee, binding, instance, error)
+        starts_sharing = len(after) > len(before)
+        has_sharing = len(after) > instances.size
         if starts_sharing:  # An effect cannot add a suffix, so this run records none.
             self._note_new_sharing(callee, binding, state)
         elif recording.effects is not None:
             chosen = self.chooser.choices if self.chooser.script else ()
             recording.effects.append((chosen, *self._recorder.changes(before)))
         return self.without_shadow(after) if has_sharing else after
+
+    def _step_error(
+        self, callee: Callee, binding: Binding, instance: PyObject, error: BaseException
+    ) -> StepError:
+        """Return the evaluation error of a run that has raised, or reject the spec at a limit."""
+        span = callee.method.span
+        if issubclass(type(error), OutOfBounds):
+            return StepError(str(error), self.instances.unchecked_values(instance))
+        if issubclass(type(error), choices.REJECTING_EXCEPTIONS):
+            raise self.locator.rejection(error, callee.describe(binding.labels), span) from None
+        return StepError(self.locator.describe(error, span.path), None)
 
     def _note_new_sharing(
         self, callee: Callee, binding: Binding, state: InternedState | None
@@ -415,7 +431,7 @@ class MethodRunner:
             problem = "the state has both a shared object and a `__del__`"
             error = errors.Unfreezable(problem, "release the resource by an ordinary method")
             self._reject_value(callee, binding, state, error)
-        self.sharers.add(callee.index)
+        self.findings.sharers.add(callee.index)
         self.slow_modes.setdefault(SlowMode.SHARING, callee.method.span)
 
     def _instance_with_aliases(
@@ -560,7 +576,9 @@ class MethodRunner:
     ) -> None:
         """Run a binding with sets in reverse order, and compare with its `transitions`.
 
-        A difference only in the order of dicts asks for mirrors.  Any other rejects the spec.
+        `self.x = list({1, 2})[0]` gives 1 and then 2, and is rejected.  A dependence on which the
+        two orders agree is missed.  Targets that differ only in the order of dicts are accepted,
+        and each later keeps that of the reverse run as its *mirror*.
         """
         control, was_muted = self.control, self.output.is_muted
         others: list[Transition] = []
@@ -572,7 +590,7 @@ class MethodRunner:
         if comparison.fingerprint(transitions) == comparison.fingerprint(others):
             return
         if comparison.order_dependent(self.instances, transitions, others) is None:
-            self.needs_mirrors = True
+            self.findings.needs_mirrors = True
             self.slow_modes.setdefault(SlowMode.MIRRORS, callee.method.span)
             return
 

@@ -173,6 +173,19 @@ class ShallowCopies:
         """Return the name of something that has changed, and that `restore` could not undo."""
         return next((name for name, index in self._changed_probes() if index is None), None)
 
+    def _changed_indexes(self) -> set[int] | None:
+        """Return the containers that have changed, or `None` if some change cannot be undone."""
+        changed = {
+            index
+            for index, live in enumerate(self._live)
+            if not are_equal(live, self._copies[index])
+        }
+        for _, container in self._changed_probes():
+            if container is None:
+                return None
+            changed.add(container)
+        return changed
+
     def _changed_probes(self) -> Iterator[tuple[str, int | None]]:
         """Yield the name of each probe with a new result, and the index of its container if any."""
         for position, (name, observe, before) in enumerate(self._probes):
@@ -210,6 +223,18 @@ class ShallowCopies:
                 else:
                     live.extend(copy)
         self._refresh_probes()
+
+    def _copy_again(self, index: int) -> list[tuple[PyObject, str]]:
+        """Replace the copy of a container, and return the items that it has gained."""
+        live, (_, name, is_namespace) = self._live[index], self._sources[index]
+        known = {*map(id, items_of(self._copies[index]))}
+        self._copies[index] = live.copy()
+        self._probe_order(index)
+        if is_namespace:
+            named = [(live[key], name + key) for key in live if not is_special(key)]
+        else:
+            named = [(item, f"{name}[...]") for item in items_of(live)]
+        return [(item, path) for item, path in named if id(item) not in known]
 
     def _refresh_probes(self) -> None:
         """Take the present result of each probe as its reference, since not all can be undone."""

@@ -20,24 +20,9 @@ only a miss makes.  Too many reads cost hits; too few give wrong successors, and
 it has a consequence that a hit would lack.  `docs/decisions/037-successor-cache.md` has the rules
 that the views follow.
 
-There are three caches.  An entry never becomes wrong, and each cache is emptied when it is full.
-
-    cache                    key                                    filled by
-    callee.cached_bindings   what the guards have read              `_record_bindings`
-    binding.effects          what the binding's runs have read      `_record_effects`
-    callee.enabled           all fields that any of those has read  `callee.look_up`, if all hit
-
-The first is not needed if the bindings are `fixed`.  The third only saves lookups in the other two.
-Its key is `callee.project(state)`, which `callee.note_reads` extends, emptying that cache.  A `put`
-stores nothing if every field was read whole, since no other state could use the entry.
-
-A state in which objects are shared has a *suffix*, one more integer that describes the sharing
-(`suffixes.py`).  Such states have caches of their own, in which runs probe and edit the suffix like
-a field.  `group_probes` gives the probes for the sharing of the fields that a run has read.  An
-action that creates sharing (`runner.sharers`) uses those caches in every state.
-
-`tests/differential/engines/test_python_tier_views.py` and
-`tests/unit/engines/python/tier/test_views.py` compare the cache with plain runs.
+`tests/differential/engines/test_python_tier_views.py` compares the cache with plain runs of
+generated specs.  A search also repeats a sample of its hits without the cache, as
+`test_the_sample_and_the_replay_notice_a_missed_read` shows.
 """
 
 from __future__ import annotations
@@ -48,7 +33,7 @@ from typing import TypeAlias
 
 from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier.bindings import CONVERTED, Binding, Callee, Effect
 from modelcheck.engines.python.tier.entries import Probe, fields_of, memoised
 from modelcheck.engines.python.tier.runs import (
     UNRECORDED,
@@ -67,6 +52,15 @@ class StepCache:
 
     Spec code appends what it reads to the one list `instances.reads`.  So each `_record_` method
     clears that list, runs the code, and derives the key of the result from the list.
+
+    There are three caches.  An entry never becomes wrong, and `put` may decline to store one.
+
+        cache                    key                                 filled by
+        callee.cached_bindings   what the guards have read           `_record_bindings`
+        binding.effects          what the binding's runs have read   `_record_effects`
+        callee.enabled           all fields given to `note_reads`    `callee.look_up`, if all hit
+
+    The first is not needed if the bindings are `fixed`.  The third only saves lookups.
     """
 
     def __init__(self, runner: MethodRunner) -> None:
@@ -107,16 +101,21 @@ class StepCache:
         self._with_suffix.pop(callee.index, None)
 
     def _steps(self, callees: list[Callee], state: InternedState) -> list[Transition]:
-        """Return the transitions of some actions, each from its cache with or without a suffix."""
+        """Return the transitions of some actions, each from its cache with or without a suffix.
+
+        A *suffix* is one more integer at the end of a state, which says what objects are shared.
+        Runs probe it (`group_probes`) and edit it like a field, so they need caches of their own.
+        An action that creates sharing uses those in every state, padded with `NO_SHARING`.
+        """
         runner = self._runner
         transitions: list[Transition] = []
         has_suffix = len(state) > runner.instances.size
-        if not (has_suffix or runner.sharers):
+        if not (has_suffix or runner.findings.sharers):
             return self._add_steps(callees, state, transitions, tuple)
         padded = state if has_suffix else (*state, NO_SHARING)
         for callee in callees:
             index = callee.index
-            if has_suffix or index in runner.sharers:
+            if has_suffix or index in runner.findings.sharers:
                 if index not in self._with_suffix:
                     self._with_suffix[index] = Callee(callee.method, index, runner.options)
                     self._find_drawn_field(self._with_suffix[index])
@@ -159,46 +158,39 @@ class StepCache:
                 # `count_miss` switches views off if too few lookups are hits.
                 callee.lookups += len(enabled)
             for binding, effects in enabled:
-                if effects is None:  # a miss
-                    self._record_effects(callee, binding, state, transitions)
-                    continue
-                start = len(transitions)
-                try:
-                    for chosen, writes, edits in effects:
-                        after = [*state]
-                        for field, value in writes:
-                            after[field] = value
-                        for field, edited in edits:
-                            after[field] = edited(state[field])
-                        step = callee.index, binding.labels, chosen, to_target(after)
-                        # A named tuple's constructor is Python code, and too slow for this loop.
-                        transitions.append(new_tuple(Transition, step))
-                except OutOfBounds:  # Running the step describes the error.
-                    del transitions[start:]
-                else:
-                    continue
-                # This is outside the handler, so that the spec's code sees no pending exception.
+                if effects is not None:  # a hit
+                    start = len(transitions)
+                    try:
+                        for chosen, writes, edits in effects:
+                            after = [*state]
+                            for field, value in writes:
+                                after[field] = value
+                            for field, edited in edits:
+                                after[field] = edited(state[field])
+                            step = callee.index, binding.labels, chosen, to_target(after)
+                            transitions.append(new_tuple(Transition, step))  # a faster constructor
+                        continue
+                    except OutOfBounds:  # Treat it as a miss, since only a run describes the error.
+                        del transitions[start:]
                 self._record_effects(callee, binding, state, transitions)
         return transitions
 
     def _record_bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
         """Return the bindings of a state that misses `cached_bindings`, and try to store them."""
         runner = self._runner
-        instances, reads = runner.instances, runner.instances.reads
+        instances = runner.instances
         if callee.drawn_from is not None:
             # A set may have too many values to cache, but its children are in the right order.
             field, binding_of = callee.drawn_from
             if instances.entries.keys(state[field]) is not None:
                 shape, members = instances.heap.parts[state[field]]
                 if shape.is_set:
-                    # In place of a binding, `False` stands for a member that the parameter
-                    # excludes, and `True` for one that must be converted, which takes the general
-                    # way below.
-                    candidates = [*map(binding_of, members)]
-                    if True not in candidates:
+                    candidates = [*map(binding_of, members)]  # `None` for an excluded member
+                    if CONVERTED not in candidates:
                         return [*filter(None, candidates)]
-        reads.clear()
+        instances.reads.clear()
         bindings = runner.bindings(callee, state, has_views=callee.uses_views)
+        reads = instances.reads
         if self._may_break_ties(callee):
             reads = self._widened(state, reads)
         reads = [*reads, *instances.group_probes(state, reads)]
@@ -212,10 +204,12 @@ class StepCache:
     ) -> None:
         """Append the transitions of a binding that misses the cache, and store them there."""
         runner = self._runner
-        control, reads, start = runner.control, runner.instances.reads, len(out)
+        control, start = runner.control, len(out)
+        reads = runner.instances.reads  # The runs in both orders of sets append to it.
         reads.clear()
         callee.count_miss()
-        control.saw_set_order, has_views = False, callee.uses_views
+        has_views = callee.uses_views  # which `count_miss` may just have switched off
+        control.saw_set_order = False
         effects: list[Effect] = []
         runner.run_choices(callee, binding, state, out, Recording(has_views, effects))
         if control.saw_set_order:
@@ -226,14 +220,14 @@ class StepCache:
                 reads = self._widened(state, reads)
         if self._may_break_ties(callee):
             reads = self._widened(state, reads)
-        # The decision tree tests the reads in this order.
+        # The cache tests all the reads.  Their order affects only how many states share an entry.
         location, rest = self._split_location_probe(callee, reads)
         reads = [*location, *rest, *runner.instances.group_probes(state, rest)]
         callee.note_reads(reads)
         # A run that raised or added a suffix has no effect to record, so it is not cached.  Nor is
         # any run once `needs_mirrors` is set.  That flag has `steps.py` also expand the state with
         # sets reversed, and a hit would not set it.
-        is_complete = len(effects) == len(out) - start and not runner.needs_mirrors
+        is_complete = len(effects) == len(out) - start and not runner.findings.needs_mirrors
         if not (is_complete and binding.effects.put(state, reads, effects)):
             self.has_all = False
 
@@ -260,7 +254,8 @@ class StepCache:
     def _may_break_ties(self, callee: Callee) -> bool:
         """Return whether a run may have depended on a dict order that states do not store."""
         return (
-            self._runner.instances.heap.has_unordered_dicts and callee in self._runner.tie_breakers
+            self._runner.instances.heap.has_unordered_dicts
+            and callee in self._runner.findings.tie_breakers
         )
 
     def _widened(self, state: InternedState, reads: _Reads) -> _Reads:

@@ -128,11 +128,11 @@ class StepRunner:
         """
         runner = self.runner
         instances, mirror = runner.instances, None
-        runner.needs_mirrors = False
+        runner.findings.needs_mirrors = False
         if instances.has_mirrors and state is not None:
             state, mirror = instances.split_mirror(state)
         forward = self._checked_transitions(state, is_replay=is_replay)
-        if mirror is None and not (runner.needs_mirrors and self._keeps_mirrors):
+        if mirror is None and not (runner.findings.needs_mirrors and self._keeps_mirrors):
             return forward
         runner.control.is_reversed = True
         backward = runner.expand(mirror or state)
@@ -153,7 +153,7 @@ class StepRunner:
         """
         runner = self.runner
         runner.control.saw_ties = False
-        runner.tie_breakers.clear()
+        runner.findings.tie_breakers.clear()
         if runner.selection is not None:
             return self._expand_selection(state)
         previous = self._fingerprints.get(state, _UNEXPANDED)
@@ -166,7 +166,7 @@ class StepRunner:
             transitions = self._cache.expand(state)
             is_cached = self._cache.has_all
         runner.output.is_muted = True
-        callees_to_reverse = [*runner.tie_breakers]
+        callees_to_reverse = [*runner.findings.tie_breakers]
         if is_new:
             previous = None
             if self._is_sampled(transitions):
@@ -194,7 +194,7 @@ class StepRunner:
         runner = self.runner
         runner.output.is_muted = True
         transitions = runner.expand(state)
-        self._check_dict_order(state, transitions, [*runner.tie_breakers])
+        self._check_dict_order(state, transitions, [*runner.findings.tie_breakers])
         for shadow in [*self._waiting.get(state, ())]:
             runner.expand(shadow)  # It must not mutate a shared object.
         return transitions
@@ -238,11 +238,11 @@ class StepRunner:
         runner = self.runner
         if hash(shadow) % SAMPLE_PERIOD == 0 or not runner.instances.tracks_reads(shadow):
             return runner.expand(shadow)
-        runner.tie_breakers.clear()
+        runner.findings.tie_breakers.clear()
         transitions = self._cache.expand(shadow)
         if runner.instances.heap.has_unordered_dicts:
             # These runs are not repeated with dicts reversed, so no state may rely on them.
-            for callee in runner.tie_breakers:
+            for callee in runner.findings.tie_breakers:
                 self._cache.forget_shared_runs(callee)
         return transitions
 

@@ -17,11 +17,8 @@ leaves that as it is.
 
 The invariant is that equal sharing has one id, whether it comes from a run or from an edit.
 
-A *frame* holds the locals that a process saves between its steps.  If *references are tracked*, a
-step may mutate a field's object through such a local.
-
-The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
-`tests/verdicts/test_saved_locals.py`.
+`test_the_caches_change_no_result_of_a_spec_with_sharing`, in
+`tests/unit/engines/python/tier/test_slow_modes.py`, compares cached steps with plain runs.
 """
 
 from __future__ import annotations
@@ -54,7 +51,10 @@ class Alias(NamedTuple):
 Pattern: TypeAlias = tuple[Alias, ...]
 """The aliases of a state, in the order in which `find_pattern` meets them."""
 
-NO_SHARING: Final = 0
+SuffixId: TypeAlias = int
+"""An index into the `SuffixTable`."""
+
+NO_SHARING: Final[SuffixId] = 0
 """The suffix without aliases or a mirror.  Only the step cache appends it to a state."""
 
 
@@ -74,54 +74,53 @@ class Suffix:
         """The group of each field that is in one."""
         for place, target, _ in pattern:
             ends = [place] if isinstance(target, int) else [place, target]
+            group: set[int] = set()  # the union of the groups at both ends
             for end in ends:
                 for depth in range(1, len(end)):
                     self.prefixes.setdefault(end[:depth], {})[end[depth]] = end[: depth + 1]
-            # Merge the groups of the fields at both ends.  A new field starts as its own group.
-            group: set[int] = set()
-            for field, *_ in ends:
-                group.update(self.groups.get(field, [field]))
+                field = end[0]
+                group.update(self.groups.get(field, [field]))  # A new field is its own group.
             self.groups.update(dict.fromkeys(group, group))
 
 
 class SuffixTable(list[Suffix]):
     """The suffixes by their ids, with the tables by which the step cache tests and edits them.
 
-    `order` has the fields as `find_pattern` is given them.  It ends with `holders`, the fields that
-    hold the frames of processes, if references are tracked (`instances.py`).  So no alias in
-    another field has its target there.
+    `order` has the fields as `find_pattern` is given them: its caller sorts them by this list.
+    It ends with `frame_fields`, which hold the saved locals of processes, if a step may mutate an
+    object through such a local.  So no alias in another field has its target there.
     """
 
-    def __init__(self, order: Sequence[int], holders: Container[int]) -> None:
+    def __init__(self, order: Sequence[int], frame_fields: Container[int]) -> None:
         self.order = order
-        self._ids: dict[tuple[Pattern, InternedState | None], int] = {}
+        self._ids: dict[tuple[Pattern, InternedState | None], SuffixId] = {}
         self.intern(pattern=())  # This gets the id `NO_SHARING`.
         self._with_extra_order: set[tuple[int, Node]] = set()
         self.probes = {field: memoised(partial(self._group_aliases, field)) for field in order}
         """For each field, a table from a suffix to that of the field's group alone.
 
         A *table* is a memoised function, here between the ids of suffixes.  A cached run that has
-        frozen the field is reused only in states for which the table gives the same answer.
+        stored the field is reused only in states for which the table gives the same answer.
         """
-        self._holders = holders
+        self._frame_fields = frame_fields
         self.read_probes = self.probes | {
             field: memoised(partial(self._field_aliases, field))
             for field in order
-            if holders and field not in holders
+            if frame_fields and field not in frame_fields
         }
         """Like `probes`, for a run that only reads the field.
 
         Such a run cannot tell whether a saved local refers to the field, so these tables ignore the
-        aliases in frames, and the run is reused in more states.
+        aliases there, and the run is reused in more states.
         """
-        self.edits = memoised(self._edit)
+        self.edits = memoised(self._edit_table)
         """`edits((fields, pattern))` is a table from the suffix before a step to that after it.
 
         `fields` must consist of whole groups, and `pattern` replaces their aliases.  The result has
         no mirror: `comparison.with_mirrors` adds one later.
         """
 
-    def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> int:
+    def intern(self, pattern: Pattern, mirror: InternedState | None = None) -> SuffixId:
         if (pattern, mirror) not in self._ids:
             self.append(Suffix(pattern, mirror))
             self._ids[pattern, mirror] = len(self) - 1
@@ -131,19 +130,20 @@ class SuffixTable(list[Suffix]):
         """Record that a field's node keeps the order of a dict only because a saved local sees it.
 
         The next step may have to drop that order without touching the field, so a state with this
-        node is not separable.
+        node is not separable.  This is called while that state is built, so before `is_separable`.
         """
         self._with_extra_order.add((field, node))
 
     def is_separable(self, heap: Heap, state: InternedState) -> bool:
-        """Return whether each field thaws alike whatever the others hold, and in any order.
+        """Return whether each field is rebuilt alike whatever the others hold, and in any order.
 
-        Only such a state can be thawed lazily, and have its steps memoised.
+        Only such a state can have its objects built on demand, and have its steps memoised.
         """
         suffix = self[state[-1]]  # The state must have one.
         if suffix.mirror is not None or not self._with_extra_order.isdisjoint(enumerate(state)):
             return False
         nodes: dict[Path, Node] = {(field,): state[field] for field in suffix.groups}
+        # `Suffix` inserts each place after its parent, whose turn has then put it into `nodes`.
         for prefix, branches in suffix.prefixes.items():
             shape, children = heap.parts[nodes[prefix]]
             if shape.is_set and has_tied_members(shape, children):
@@ -156,27 +156,34 @@ class SuffixTable(list[Suffix]):
             isinstance(target, int) or nodes[place] == nodes[target] for place, target in pairs
         )
 
-    def _group_aliases(self, field: int, suffix: int) -> int:
+    def _group_aliases(self, field: int, suffix: SuffixId) -> SuffixId:
         """Return the suffix that has only the aliases of a field's group."""
         group, pattern = self[suffix].groups.get(field, ()), self[suffix].pattern
         return self.intern(tuple(alias for alias in pattern if alias.place[0] in group))
 
-    def _field_aliases(self, field: int, suffix: int) -> int:
-        """Like `_group_aliases`, but first drop the aliases within the holders."""
-        aliases = (alias for alias in self[suffix].pattern if alias.place[0] not in self._holders)
+    def _field_aliases(self, field: int, suffix: SuffixId) -> SuffixId:
+        """Like `_group_aliases`, but first drop the aliases in saved locals."""
+        aliases = (
+            alias for alias in self[suffix].pattern if alias.place[0] not in self._frame_fields
+        )
         return self.probes[field](self.intern(tuple(aliases)))
 
-    def _edit(self, change: tuple[frozenset[int], Pattern]) -> Table:
-        return memoised(partial(self._replaced, *change))
+    def _edit_table(self, change: tuple[frozenset[int], Pattern]) -> Table:
+        fields, pattern = change
+        return memoised(partial(self._replaced, fields, pattern))
 
-    def _replaced(self, fields: frozenset[int], new: Pattern, suffix: int) -> int:
+    def _replaced(self, fields: frozenset[int], new: Pattern, suffix: SuffixId) -> SuffixId:
         """Return the suffix with `new` in place of the aliases within `fields`."""
         kept = [alias for alias in self[suffix].pattern if alias.place[0] not in fields]
-        # Restore the order of `find_pattern`, so that equal sharing has one id.
+        # Restore the order of `find_pattern`, so that equal sharing has one id.  The aliases of a
+        # field are all kept or all new, so a stable sort by field is enough.
         aliases = sorted((*kept, *new), key=lambda alias: self.order.index(alias.place[0]))
         return self.intern(tuple(aliases))
 
 
 def has_tied_members(shape: Shape, nodes: Sequence[Node]) -> bool:
-    """Return whether a set has distinct members with equal contents, and so with one node."""
+    """Return whether a set has distinct members with equal contents, and so with one node.
+
+    It is false for an instance of a subclass that has attributes, which `shape.names` lists.
+    """
     return shape.is_set and not shape.names and len({*nodes}) < len(nodes)

@@ -40,7 +40,7 @@ def test_sorting_records_breaks_no_tie_if_their_order_is_strict(items: str, may_
     program = declared_program(spec_with(f"self.x = [{items}]", "sorted(self.x)", top=RECORDS))
     explore(program, Options())
     assert isinstance(program.runtime, PythonTierRuntime)
-    assert bool(program.runtime.runner.tie_breakers) is may_tie
+    assert bool(program.runtime.runner.findings.tie_breakers) is may_tie
 
 
 @pytest.mark.parametrize(
