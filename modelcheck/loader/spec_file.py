@@ -169,6 +169,11 @@ class LoadedFile:
     """
 
     @property
+    def allows_presumptions(self) -> bool:
+        """Whether the compiler may make guesses that the compiled code tests at run time."""
+        return bool(self.presumed_integers)
+
+    @property
     def has_bundled_source(self) -> bool:
         """Whether `hash` covers bundled components, and so may differ between releases."""
         return any(map(is_component_module, self.imported))
@@ -261,6 +266,10 @@ class LoadedFile:
     def local_modules(self) -> tuple[UserModule, ...]:
         """Return the spec's own module, followed by those in `imported`."""
         return self._own_module, *self.imported.values()
+
+    def all_modules(self) -> tuple[UserModule, ...]:
+        """Return `local_modules`, followed by the user's other modules, which it reads again."""
+        return *self.local_modules(), *filter(None, map(self.user_module, self.executed.external))
 
     def sources_by_path(self) -> dict[str, SourceFile]:
         """Return the source of each of `local_modules`."""
