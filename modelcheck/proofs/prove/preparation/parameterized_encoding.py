@@ -168,6 +168,8 @@ class GeneralisedSpec:
 
     def _reload_without_checks(self) -> PreparedSpec:
         loaded = self.relaxed.loaded
+        # This overwrites nothing: a spec with any `unproved_bounds` is compiled without checks, so
+        # it has no `unchecked_fields`.
         file = replace(loaded.file, unproved_bounds=frozenset({CHECKED_BOUNDS}))
         marked = replace(self.relaxed, loaded=replace(loaded, file=file))
         return reload_without_bounds(marked, self.unbounded.source)
