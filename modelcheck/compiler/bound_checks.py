@@ -157,6 +157,7 @@ class _ParameterGuards:
         if restriction is None:
             return claim
         self._record_hints(claim.head, restriction)
+        # The parameters of a temporal claim range over their types, so no domain needs a guard.
         # As with an `if` in the claim, the formula is built only for arguments that pass.
         premise = temporal.StatePredicate(restriction.test, is_branch_test=True)
         return replace(claim, formula=temporal.Implies(premise, claim.formula))
