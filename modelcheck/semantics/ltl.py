@@ -298,6 +298,8 @@ def _ground_formula(
         case temporal.TemporalOp(quantifier=quantifier, of=of):
             inner = _ground_formula(of, env, conditions)
             return Always(inner) if quantifier is Quantifier.ALL else Eventually(inner)
+        case temporal.Implies(first=test) if _decide_branch(test, env) is False:
+            return Conjunction(())  # true: an argument is outside its parameter's bounds
         case temporal.Implies(first=first, then=then):
             return Implies(
                 _ground_formula(first, env, conditions), _ground_formula(then, env, conditions)

@@ -212,6 +212,20 @@ def test_a_domain_is_not_evaluated_for_an_excluded_argument(tier: str, write_spe
     assert tier or exit_code("bmc --max-depth 1") in {0, 20}
 
 
+@pytest.mark.parametrize(("last", "status"), [(0, 0), (1, 13)])
+def test_a_formula_is_not_built_for_an_excluded_argument(
+    last: int, status: int, write_spec
+) -> None:
+    claim = """
+        def reaches(self, m: Small): return eventually(lambda: self.x == m)
+        @temporal
+        def live(self, n: SmallEven): return all_of(*(self.reaches(m) for m in GOALS[n]))
+    """
+    top = f"GOALS = {{0: frozenset([0]), 2: frozenset([{last}])}}"
+    write_spec("x: Small = 0", step("self.x = 2 - self.x"), claim, top=top)
+    assert exit_code("check --engine python") == status
+
+
 @TIERS
 def test_an_action_without_valid_arguments_is_disabled(tier: str, write_spec) -> None:
     write_spec("x: int = 0", tier, step("require(n == 1)", "n: SmallEven"))
