@@ -110,6 +110,37 @@ def test_a_value_out_of_bounds_is_named(name: str, tier: str, capsys, write_spec
     assert error in capsys.readouterr().out
 
 
+GENERIC_BASES = """
+    T = TypeVar("T")
+    @dataclass
+    class Box(Generic[T]):
+        part: T
+    class Middle(Box[T]): ...
+    class Plain(Generic[T]):
+        def __init__(self, part: T) -> None: self.part: T = part
+"""
+
+
+@pytest.mark.mostly_thorough
+@TIERS
+@pytest.mark.parametrize(
+    ("decorator", "base", "valid", "invalid"),
+    [
+        ("@dataclass", "Box[Literal[0, 1]]", "1", "2"),
+        ("@dataclass", "Box[Literal['a', 'b']]", "'a'", "'c'"),
+        ("", "Middle['Small']", "3", "4"),
+        ("", "Plain[Even]", "2", "1"),
+    ],
+)
+def test_a_record_inherits_the_bounds_of_its_generic_base(
+    decorator: str, base: str, valid: str, invalid: str, tier: str, capsys, write_spec
+) -> None:
+    top = f"{dedent(GENERIC_BASES)}{decorator}\nclass Child({base}): ..."
+    write_spec(f"x: Child = Child({valid})", tier, step(f"self.x = Child({invalid})"), top=top)
+    assert exit_code("check") == 75
+    assert f"x.part is {invalid}" in capsys.readouterr().out.replace('"', "'")
+
+
 @TIERS
 def test_a_bound_may_be_left_within_a_step(tier: str, write_spec) -> None:
     write_spec("x: Even = 0", tier, step("self.x += 1\nself.x = (self.x + 1) % 4"))

@@ -284,7 +284,7 @@ class HintAnalyser:
             is_dict = type_annotations.is_typed_dict(cls)
             self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
             if not issubclass(cls, Sort | Enum):
-                self._read_class(cls, self._classes[cls], by_class={})
+                self._read_class(cls, self._classes[cls], self._variables_by_class(cls, {}))
             if is_dict:
                 self._classes[cls].items.update(self._inherited_items(cls, {}))
         return self._classes[cls]
