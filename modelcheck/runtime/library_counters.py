@@ -76,6 +76,8 @@ _REFLECTIVE_MEMBERS: Final = frozenset(
 _COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
 """The syntax and the methods that call `__eq__`, as `_word` names them."""
 _PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
+_PLAIN_DECORATORS: Final = frozenset({"dataclass", "final", "total_ordering"})
+"""The decorators that neither call nor keep their class."""
 _INDIRECT_WRITERS: Final = frozenset(
     {"__class__", "__init__", "__setattr__", "classmethod", "cls", "setattr", "type"}
 )
@@ -112,10 +114,22 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
 
 
 def _word(node: ast.AST) -> str:
-    """Return the name of a variable, an attribute or a renamed import, or else the node's kind."""
-    if isinstance(node, ast.alias) and node.asname:
-        return node.name
-    return getattr(node, "id", getattr(node, "attr", type(node).__name__))
+    """Return the name that a node uses, or else the node's kind.
+
+    A renamed import uses the old name.  An unknown decorator uses its class, which it may keep
+    under another name.
+    """
+    match node:
+        case ast.ClassDef(name) if _decorator_names(node) - _PLAIN_DECORATORS:
+            return name
+        case ast.alias(name, asname=str()):
+            return name
+        case _:
+            return getattr(node, "id", getattr(node, "attr", type(node).__name__))
+
+
+def _decorator_names(node: ast.ClassDef) -> set[str]:
+    return {_word(getattr(decorator, "func", decorator)) for decorator in node.decorator_list}
 
 
 def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:

@@ -13,6 +13,13 @@ from modelcheck.runtime.library_counters import LibraryCounters
 
 PLAIN = "class Table:"
 RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
+REGISTERED = """
+from dataclasses import dataclass
+KINDS = []
+def register(kind): KINDS.append(kind); return kind
+@register
+@dataclass
+class Table:"""
 
 
 @pytest.mark.parametrize(
@@ -39,7 +46,9 @@ RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"
             f"{RECORD}\n  def reset(self): self.counts = {{}}; return self",
             "self == Table().reset()",
         ),
+        (REGISTERED, "self == KINDS[0]({})"),
         # These see no zero.
+        (RECORD.replace("@dataclass", "@dataclass(eq=True)"), "self.counts[0] == {0: 1}[0]"),
         (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
         (RECORD, "self == Table(Counter())"),
         (PLAIN, "self == {}"),

@@ -546,6 +546,20 @@ def test_a_change_by_the_run_that_first_imports_a_library_is_seen(
 
 
 @pytest.mark.parametrize("check", ["src"], indirect=True)
+@pytest.mark.parametrize("imported", ["late", "sys"])
+@pytest.mark.parametrize(("use", "expected"), [("add(1)", "MC402"), ("copy()", "violated")])
+def test_a_failed_import_hides_no_change_to_a_library(
+    check: Check, install: Install, imported: str, use: str, expected: str
+) -> None:
+    install("late", "SEEN = set()")
+    install("speedups", f"import {imported}\nraise ImportError")
+    library = "def load():\n try: import speedups\n except ImportError: pass"
+    step = f"lib.load(); import late; late.SEEN.{use}"
+    read = "@action;;def read(self): import late; self.x = 0 if late.SEEN else 1"
+    assert expected in check(library, "self.x = 0", step, "self.x == 0", read)
+
+
+@pytest.mark.parametrize("check", ["src"], indirect=True)
 @pytest.mark.parametrize(
     ("init", "use", "expected"),
     [

@@ -387,9 +387,11 @@ class GlobalsSnapshot:
     @contextmanager
     def _around_import(self) -> Generator[None]:
         """Watch what the block imports, before the rest of the run can change it."""
-        with self.library.initialising(self._watch_new_global):
-            yield
-        self._watch_late_imports()
+        try:
+            with self.library.initialising(self._watch_new_global):
+                yield
+        finally:  # A module that fails leaves behind those that it has imported.
+            self._watch_late_imports()
 
     def _watch_new_global(self, obj: PyObject, name: str) -> None:
         self._pinner.add_roots(obj)

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import find_spec
 from types import ModuleType
@@ -48,8 +48,14 @@ class ImportHook:
 
         def execute_once(module: ModuleType) -> None:
             vars(loader).pop("exec_module", None)
-            with self._suspended(), self._around_import():
-                loader.exec_module(module)
+            with ExitStack() as cleanup, self._suspended(), self._around_import():
+                try:
+                    loader.exec_module(module)
+                except Exception:
+                    # The importer is about to discard this module, so hide it from the snapshot.
+                    if name in sys.modules:
+                        cleanup.callback(sys.modules.setdefault, name, sys.modules.pop(name))
+                    raise
                 # Python binds a submodule in its package only later, but the snapshot looks there.
                 package, _, attribute = name.rpartition(".")
                 if package:
