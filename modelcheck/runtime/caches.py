@@ -4,8 +4,8 @@ A cache outlives the step that fills it, but is not part of the state.  The sear
 unrelated states one after another, so a cache could carry information between behaviours, and hide
 a violation.  It is harmless only if a hit gives what a new call would give.
 
-This module collects the evidence, and `engines/python/tier/globals_monitor.py` judges it.  A
-`CacheMonitor` has two phases:
+This module collects the evidence, and `engines/python/tier/watching/globals_monitor.py` judges it.
+A `CacheMonitor` has two phases:
 
 1. While the spec's file is executed, it has no listeners.
    `compiler/python_tier/instrumentation.py` has rewritten `@lru_cache(8)` to

@@ -19,13 +19,8 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     layouts                     the position of each field within a state
     aliasing, frames            objects that two places share; the saved locals of processes
     suffixes                    that sharing as one more integer of a state
-    bounds, globals_monitor     detect a value out of bounds; a change outside the state
-    globals_snapshot            find the objects to watch for such a change
-    late_imports                report a module that a run imports, before the run uses it
-    object_watcher              how to watch each kind of object
-    shallow_copies              compare objects with their copies, and undo a change
-    library_versions            accept a change in a library, and undo it later
-    cache_audit                 test that such a change only fills a cache
+    bounds, watching/           detect a value out of bounds; a change outside the state
+    cache_audit                 test that such a change in a library only fills a cache
     addresses, address_audit    find a stored `id`, and sets that are ordered by address
     set_layouts                 give sets another order, for code that is not instrumented
     branches, errors            branch coverage; the diagnostics

@@ -44,8 +44,6 @@ from modelcheck.engines.python.tier.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.bounds import NodeBounds
 from modelcheck.engines.python.tier.entries import Entries, Probe, Table, fields_of, memoised
 from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
-from modelcheck.engines.python.tier.globals_monitor import GlobalsMonitor
-from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER, Heap, Node
 from modelcheck.engines.python.tier.layouts import (
     Layout,
@@ -55,6 +53,8 @@ from modelcheck.engines.python.tier.layouts import (
     detached_copy,
 )
 from modelcheck.engines.python.tier.tie_breaking import ObjectNumbering
+from modelcheck.engines.python.tier.watching.globals_monitor import GlobalsMonitor
+from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.defaults import assign_defaults, copy_default

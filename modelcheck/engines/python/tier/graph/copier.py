@@ -28,7 +28,6 @@ from typing import Final
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.addresses import refuse_stored_address
-from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.graph import queries
 from modelcheck.engines.python.tier.graph.codec import GraphCodec
 from modelcheck.engines.python.tier.graph.constants import Constants
@@ -37,6 +36,7 @@ from modelcheck.engines.python.tier.graph.numbering import Numbering, SharedName
 from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Places, Table
 from modelcheck.engines.python.tier.heap import Heap
 from modelcheck.engines.python.tier.layouts import Layout, Slot
+from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.structure import PyObject, UnsupportedObject

@@ -41,15 +41,15 @@ from types import CodeType, FunctionType
 from typing import NamedTuple, TypeAlias
 
 from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
-from modelcheck.engines.python.tier.late_imports import ImportHook
-from modelcheck.engines.python.tier.library_versions import VersionedCopies
-from modelcheck.engines.python.tier.object_watcher import (
+from modelcheck.engines.python.tier.watching.late_imports import ImportHook
+from modelcheck.engines.python.tier.watching.library_versions import VersionedCopies
+from modelcheck.engines.python.tier.watching.object_watcher import (
     Named,
     ObjectWatcher,
     last_attribute,
     variables,
 )
-from modelcheck.engines.python.tier.shallow_copies import ShallowCopies, is_special
+from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies, is_special
 from modelcheck.lang.defaults import find_sentinels, is_spec_class, named_globals
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription

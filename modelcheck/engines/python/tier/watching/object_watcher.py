@@ -39,7 +39,7 @@ from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleName
 from typing import Final, TypeAlias
 
 from modelcheck.engines.python.tier.errors import Unfreezable
-from modelcheck.engines.python.tier.shallow_copies import (
+from modelcheck.engines.python.tier.watching.shallow_copies import (
     ShallowCopies,
     is_special,
 )

@@ -33,7 +33,7 @@ from contextlib import contextmanager
 from types import MappingProxyType
 from typing import Final, NamedTuple, NoReturn, TypeAlias
 
-from modelcheck.engines.python.tier.shallow_copies import (
+from modelcheck.engines.python.tier.watching.shallow_copies import (
     ShallowCopies,
     StatisticRead,
     are_equal,

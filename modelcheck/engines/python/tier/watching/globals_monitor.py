@@ -24,8 +24,8 @@ from __future__ import annotations
 from typing import NamedTuple, NoReturn
 
 from modelcheck.engines.python.tier.errors import Unfreezable
-from modelcheck.engines.python.tier.globals_snapshot import GlobalsSnapshot
-from modelcheck.engines.python.tier.shallow_copies import ShallowCopies
+from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
+from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.order import class_of
 from modelcheck.runtime.caches import CacheEntry
 from modelcheck.runtime.description import SpecDescription

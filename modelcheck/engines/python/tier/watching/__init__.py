@@ -1,0 +1,12 @@
+"""Detect that a run has changed an object outside the state, such as a global variable.
+
+A search that missed such a change would take two different situations for one state.  Each module
+below imports only those after it.
+
+    globals_monitor     decide whether a change rejects the spec
+    globals_snapshot    find the objects to watch
+    late_imports        report a module that a run imports, before the run uses it
+    object_watcher      how to watch each kind of object
+    library_versions    accept a change in a library, and undo it later
+    shallow_copies      compare objects with their copies, and undo a change
+"""
