@@ -152,13 +152,13 @@ class VersionedCopies(ShallowCopies):
 
         Return `None`, and accept nothing, if `install` could not undo some change.
         """
-        changed = self._changed_indexes()
+        changed = self.changed_indexes()
         if changed is None:
             return None
         added: list[tuple[PyObject, str]] = []
         for index in sorted(changed):
             self._originals.setdefault(index, self._copies[index])
-            added += self._copy_again(index)
+            added += self.copy_again(index)
         self._refresh_probes()
         return added
 
@@ -182,7 +182,7 @@ class VersionedCopies(ShallowCopies):
         if is_unchanged:
             self._probes[first_probe:] = self._current_probes(first_probe)
             for index in range(first, len(self._live)):
-                for item, name in self._copy_again(index):
+                for item, name in self.copy_again(index):
                     on_new_item(item, name)
 
     def rebase(self) -> None:

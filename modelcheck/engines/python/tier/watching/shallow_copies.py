@@ -173,7 +173,7 @@ class ShallowCopies:
         """Return the name of something that has changed, and that `restore` could not undo."""
         return next((name for name, index in self._changed_probes() if index is None), None)
 
-    def _changed_indexes(self) -> set[int] | None:
+    def changed_indexes(self) -> set[int] | None:
         """Return the containers that have changed, or `None` if some change cannot be undone."""
         changed = {
             index
@@ -224,7 +224,7 @@ class ShallowCopies:
                     live.extend(copy)
         self._refresh_probes()
 
-    def _copy_again(self, index: int) -> list[tuple[PyObject, str]]:
+    def copy_again(self, index: int) -> list[tuple[PyObject, str]]:
         """Replace the copy of a container, and return the items that it has gained."""
         live, (_, name, is_namespace) = self._live[index], self._sources[index]
         known = {*map(id, items_of(self._copies[index]))}
