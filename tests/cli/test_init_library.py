@@ -127,7 +127,7 @@ def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder)
 def gate_jobs(spec: Path) -> list[tuple[object, ...]]:
     jobs = collect_jobs(spec, slow=True).steps
     assert all(isinstance(each, Job) and not each.diagnostics for each in jobs)
-    return [(each.class_name, each.model, each.parameters, each.claims) for each in jobs]
+    return [(each.class_name, each.model, each.parameters, each.claim_digest) for each in jobs]
 
 
 @pytest.mark.thorough
