@@ -84,7 +84,7 @@ from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.results.verdict import Limits, Reason, Result
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.source.quoting import quote_names
 
 _BRIEF_SEARCH_STATES: Final = 20_000
@@ -126,11 +126,13 @@ def _prove_if_assumed(
         liveness = request.liveness or selects_liveness(ordinary, request.properties)
         run.spec = form_for_proof(ordinary, request.for_all, find=request.find, liveness=liveness)
         with run.searching():
-            result = _prove_spec(request, run.spec, context)
-            if result.stopped is Reason.CROSS_CHECK and run.spec.loaded.file.presumes_no_ties:
-                # CPython may break a tie in another way than a counterexample does.  That is no
-                # bug of ours, so report the dependence on an order, as without the presumption.
-                require_compiled(ordinary.loaded, "`mc prove`")
+            try:
+                result = _prove_spec(request, run.spec, context)
+            except InternalError:  # This is how a search reports a trace that does not replay.
+                _refuse_presumed_ties(run.spec, ordinary)
+                raise
+            if result.stopped is Reason.CROSS_CHECK:
+                _refuse_presumed_ties(run.spec, ordinary)
             if run.spec is not ordinary:
                 with current_latch().shield():
                     confirm_on_ordinary_form(ordinary, result)
@@ -139,6 +141,17 @@ def _prove_if_assumed(
     else:
         outcome = run.skipped_outcome()
     return replace(outcome, model=request.model)
+
+
+def _refuse_presumed_ties(spec: PreparedSpec, ordinary: PreparedSpec) -> None:
+    """Refuse a spec for its dependence on an order, if it was compiled as having no ties.
+
+    A replay or the cross-check may break a tie in another way than the counterexample does, so
+    their disagreement with it is no bug of ours.  Any other `InternalError` on such a spec is
+    taken for one too.
+    """
+    if spec.loaded.file.presumes_no_ties:
+        require_compiled(ordinary.loaded, "`mc prove`")
 
 
 def _prove_spec(

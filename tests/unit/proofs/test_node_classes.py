@@ -20,7 +20,7 @@ from modelcheck.proofs.prove.stored.recheck import (
     recheck_certificate,
 )
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, InternalError
 
 NODE: Final = """\
 from dataclasses import dataclass, field
@@ -377,6 +377,19 @@ def test_the_gate_proves_min_by_a_key_unless_keys_tie(tmp_path, parts, proved):
 def test_a_counterexample_that_breaks_a_tie_is_not_called_a_bug_in_the_checker(tmp_path, capsys):
     assert run(["prove", str(write_spec(tmp_path, TIED)), "--for-all", "P"]) != 0
     assert "bug in modelcheck" not in "".join(capsys.readouterr())
+
+
+@pytest.mark.parametrize(
+    ("parts", "message"),
+    [(TIED, "error[MC186]"), (TIED | {"body": "self.has_tied = True"}, "bug in modelcheck")],
+)
+def test_a_failed_replay_is_a_bug_unless_keys_may_tie(mc, tmp_path, monkeypatch, parts, message):
+    def fail_replay(_task):  # A real replay fails only for some orders of the set.
+        reason = "step 3 of the trace is disabled here"
+        raise InternalError(reason)
+
+    monkeypatch.setattr("modelcheck.proofs.prove.command.prove_for_all_sizes", fail_replay)
+    assert message in mc("prove --for-all P", write_spec(tmp_path, parts)).flat
 
 
 @pytest.mark.parametrize("least_size", [2, 5])
