@@ -6,6 +6,7 @@ import ast
 import inspect
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.module import History, Typed
@@ -97,36 +98,40 @@ def _describe_history(
         return member != name and member.partition(".")[0] not in added
 
     module = spec.module
+    find_creation = cache(partial(_find_creation, spec, classes))  # It walks whole modules.
+
+    def span_of(claim: str) -> Span:
+        owner, _, guarantee = claim.rpartition(".")
+        creation = find_creation(owner)
+        return module.span if creation is None else _promise_span(*creation, guarantee)
+
     return History(
         path,
         kind,
         frozenset(field.name for field in module.fields if is_inherited(field.name)),
-        tuple(
-            (name, _promise_span(spec, classes, name))
-            for name in module.evaluated_claims()
-            if is_inherited(name)
-        ),
+        tuple((name, span_of(name)) for name in module.evaluated_claims() if is_inherited(name)),
     )
 
 
-def _promise_span(spec: LoadedSpec, classes: Mapping[str, type], claim: str) -> Span:
-    """Return the string that names the guarantee, or else the expression that creates the history.
+def _find_creation(
+    spec: LoadedSpec, classes: Mapping[str, type], path: str
+) -> tuple[UserModule, ast.expr] | None:
+    """Return the expression in the user's source that creates the history at `path`.
 
     For a history inside a bundled component, it is the expression that creates that component.
     """
-    path, _, guarantee = claim.rpartition(".")
     while path:
         path, _, attribute = path.rpartition(".")
-        for module, value in _assigned_values(spec, classes[path], attribute):
-            candidates = (value, *_constants_used(module.tree, value))
-            literals = (
-                node
-                for candidate in candidates
-                for node in of_type(walk(candidate), ast.Constant)
-                if node.value == guarantee
-            )
-            return module.source.span(next(literals, value))
-    return spec.module.span
+        for creation in _assigned_values(spec, classes[path], attribute):
+            return creation
+    return None
+
+
+def _promise_span(module: UserModule, creation: ast.expr, guarantee: str) -> Span:
+    """Return the string that names the guarantee, or else the whole `creation` of the history."""
+    nodes = walk(creation, *_constants_used(module.tree, creation))
+    literals = (node for node in of_type(nodes, ast.Constant) if node.value == guarantee)
+    return module.source.span(next(literals, creation))
 
 
 def _assigned_values(

@@ -102,9 +102,9 @@ def _unshared_constants(
     But a literal there would set them, so a computed value must not be ignored.
     """
     settled = {parameter.name for parameter in abstract.parameters}
-    settled.update(find_parameters(loaded.tree, loaded.source).parameters)
+    settled.update(loaded.declarations.parameters)
     graph = DefinitionGraph(loaded.user_module)
-    for name in find_parameters(abstract.tree, abstract.source).parameters:
+    for name in abstract.declarations.parameters:
         own, theirs = loaded.namespace.get(name), abstract.namespace.get(name)
         # By name, since each file may define its own enum.
         if name in settled or type(own).__name__ != type(theirs).__name__:

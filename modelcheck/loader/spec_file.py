@@ -192,6 +192,11 @@ class LoadedFile:
         )
 
     @cached_property
+    def declarations(self) -> Declarations:
+        """The file's own parameters and constants, with their values as written."""
+        return find_parameters(self.tree, self.source)
+
+    @cached_property
     def incomplete_bases(self) -> Mapping[type, tuple[str, ...]]:
         """The bases that are skipped, each with the stubs, if any, that it leaves to a subclass."""
         specs = [spec for spec in self.specs if spec.variant is None]

@@ -17,7 +17,6 @@ from modelcheck.host.overrun import enforced
 from modelcheck.ir.claims import ClaimKind, ClaimNames
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.loader.syntax.parameters import find_parameters
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report import saved_traces
 from modelcheck.report.errors import InvalidTraceValue, NotAReport
@@ -138,7 +137,7 @@ def load_trace_and_spec(
     saved_parameters = spec_loading.applicable_parameters(saved.parameters, spec_class)
     if saved.spec != spec_class.name:
         declared = {parameter.name for parameter in file.parameters}
-        declarations = find_parameters(file.tree, file.source)
+        declarations = file.declarations
         declared |= declarations.class_constants.keys()
         declared |= {key for key, each in declarations.parameters.items() if each.is_implicit}
         saved_parameters = tuple(

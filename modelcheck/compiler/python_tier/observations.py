@@ -157,6 +157,7 @@ def find_observations(
         and _are_instrumented(causes[SlowMode.IDENTITY], local, trees)
         and not _may_see_sharing(nodes, root)
     )
+    attributes = {*map(source_analyses.attribute_name, nodes)}
     return Observations(
         masks,
         is_reflective=is_reflective,
@@ -170,13 +171,11 @@ def find_observations(
         bypasses_attribute_lookup=library.bypasses_attribute_lookup
         or "" in inspecting
         or bool(raw_accesses),
-        reads_decimal_flags=bool(imports) or source_analyses.names_attribute(nodes, "flags"),
+        reads_decimal_flags=bool(imports) or "flags" in attributes,
         has_default_dicts=analysis.has_default_dicts,
         lookup_tables=source_analyses.find_lookup_tables(all_trees, effects)
         | source_analyses.find_constant_tables(all_trees, effects),
-        exception_links=frozenset(
-            name for name in EXCEPTION_LINKS if source_analyses.names_attribute(nodes, name)
-        ),
+        exception_links=frozenset(EXCEPTION_LINKS) & attributes,
         library_counters=_library_counters(modules, installed, root),
     )
 
@@ -344,7 +343,7 @@ def _may_be_extracted(own: Sequence[ast.AST], modules: Sequence[UserModule]) -> 
     if "locals" in map(last_name, own):
         return True
     nodes = walk(*(module.tree for module in modules))
-    return any(source_analyses.names_attribute(nodes, name) for name in _EXTRACTORS)
+    return any(source_analyses.attribute_name(node) in _EXTRACTORS for node in nodes)
 
 
 def _raw_uses(nodes: Sequence[ast.AST], owner: ObjectDescription) -> Iterator[ast.AST]:

@@ -113,7 +113,7 @@ def _uses_identity_function(node: ast.AST, *, has_id_variable: bool) -> bool:
 
 def inspections(nodes: Sequence[ast.AST]) -> dict[ast.AST, str]:
     """Map each use of `vars` or `__dict__` to its class if in a special method, or else to ""."""
-    uses = {node for node in nodes if is_name(node, "vars") or names_attribute([node], "__dict__")}
+    uses = {node for node in nodes if is_name(node, "vars") or attribute_name(node) == "__dict__"}
     searched = nodes if uses else ()
     owners = {
         inner: cls.name
@@ -127,13 +127,11 @@ def inspections(nodes: Sequence[ast.AST]) -> dict[ast.AST, str]:
     return {use: owners.get(use, "") for use in uses}
 
 
-def names_attribute(nodes: Sequence[ast.AST], name: str) -> bool:
-    """Return whether an attribute has this name, or a string that may be one."""
-    return any(
-        (isinstance(node, ast.Attribute) and node.attr == name)
-        or (isinstance(node, ast.Constant) and node.value == name)
-        for node in nodes
-    )
+def attribute_name(node: ast.AST) -> str | None:
+    """Return the name of an attribute, or the text of a string, which may name one."""
+    if isinstance(node, ast.Attribute):
+        return node.attr
+    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else None
 
 
 def bypasses_attribute_lookup(node: ast.AST) -> bool:

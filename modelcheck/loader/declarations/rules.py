@@ -29,7 +29,7 @@ from modelcheck.loader.errors.temporal import InvalidRefinementTarget
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.language_imports import decorator_callee
-from modelcheck.loader.syntax.parameters import ParameterDeclaration, find_parameters
+from modelcheck.loader.syntax.parameters import ParameterDeclaration
 from modelcheck.loader.syntax.traversal import of_type, returned_values, walk
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import did_you_mean, quote_names
@@ -179,7 +179,7 @@ def check_variant_parameters(spec: SpecClass, loaded: LoadedFile) -> Iterator[Di
             continue
         owner = next(base for base in spec.cls.__mro__ if name in vars(base))
         qualified = f"{owner.__name__}.{name}"
-        declared = find_parameters(loaded.tree, loaded.source).class_constants.get(qualified)
+        declared = loaded.declarations.class_constants.get(qualified)
         is_literal = VARIANT in vars(owner) and isinstance(declared, ParameterDeclaration)
         if is_literal and qualified not in loaded.resolved_names:
             problem = f"`parameters` sets `{name}`, but `{owner.__name__}` keeps its own value"

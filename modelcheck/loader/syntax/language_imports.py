@@ -151,6 +151,8 @@ def _record_bindings(
 ) -> None:
     """Update the API names that are the file's `own`; another module's `import *` binds `star`."""
     match statement:
+        case ast.FunctionDef(name=name):  # the commonest statement; the last case is much slower
+            bound = {name}
         case ast.ImportFrom(module, aliases, level):
             bound = {*bound_names(aliases)}
             if not level and (module or "").partition(".")[0] == "modelcheck":

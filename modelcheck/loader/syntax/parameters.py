@@ -155,7 +155,7 @@ def find_parameters(tree: ast.Module, source: SourceFile) -> Declarations:
         enums,
         imported,
         assigned,
-        {x.name: x for x in _class_constants(tree, enums, source) if x.name not in taken},
+        {x.name: x for x in _class_constants(tree, api, enums, source) if x.name not in taken},
     )
 
 
@@ -182,7 +182,7 @@ def _class_literals(
     """Yield the `id` of each expression that the class parameters `values` set, and its value."""
     api = find_api_imports(tree)
     of_specs: set[str] = set()  # the names that the classes so far define, variants excepted
-    specs = _spec_classes(tree, source)
+    specs = _spec_classes(tree, api, source)
     # The override `LIMIT = config.LIMIT` does not follow `-p LIMIT`, unlike `LIMIT = Retry.LIMIT`.
     foreign = {cls.name for cls in traversal.module_classes(tree) if cls not in specs}
     imports = traversal.of_type(traversal.walk(tree), ast.alias)
@@ -277,9 +277,9 @@ def may_be_user_module(name: str, importer: SourceFile) -> bool:
     return any(map(os.path.isfile, files - {path}))
 
 
-def _spec_classes(tree: ast.Module, source: SourceFile) -> list[ast.ClassDef]:
+def _spec_classes(tree: ast.Module, api: ApiImports, source: SourceFile) -> list[ast.ClassDef]:
     """Return the classes that evidently are specs, and their bases in the file, in source order."""
-    classes, api = [*traversal.module_classes(tree)], find_api_imports(tree)
+    classes = traversal.module_classes(tree)
     # A class that the user imports from a file of their own may be a spec.
     imported = dict(_imported_names(tree))
     for alias in (alias for x in traversal.of_type(tree.body, ast.Import) for alias in x.names):
@@ -297,10 +297,10 @@ def _spec_classes(tree: ast.Module, source: SourceFile) -> list[ast.ClassDef]:
 
 
 def _class_constants(
-    tree: ast.Module, enums: EnumMembers, source: SourceFile
+    tree: ast.Module, api: ApiImports, enums: EnumMembers, source: SourceFile
 ) -> Iterator[ParameterDeclaration | ComputedDeclaration]:
     """Yield each constant of a spec class as `Class.NAME`, and as `NAME` if it has one type."""
-    classes = _spec_classes(tree, source)
+    classes = _spec_classes(tree, api, source)
     definitions: dict[str, list[tuple[str, ast.expr]]] = {}
     fields: set[str] = set()
     for cls in classes:

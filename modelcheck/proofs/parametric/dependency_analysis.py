@@ -705,10 +705,13 @@ def _trace_import(
     by_name, definitions = dependencies.by_name, _definition_names(loaded.tree)
 
     def record(callee: FrameType, event: str, _: object) -> None:
-        code, names = callee.f_code, list[frozenset[str]]()
-        if event == "call" and code in _SIZE_READERS:
+        if event != "call":
+            return
+        code = callee.f_code
+        names: list[frozenset[str]] = []
+        if code in _SIZE_READERS:
             names = [by_name.get(callee.f_locals["cls"].__name__, frozenset())]
-        elif event == "call" and code.co_filename == path and _is_function(code):
+        elif code.co_filename == path and _is_function(code):
             names = [by_name[name] for name in (by_name.keys() & code.co_names) - definitions]
         frame = callee if any(names) else None
         while frame is not None and frame.f_code is not one.__code__:

@@ -14,7 +14,6 @@ from modelcheck.ir.types import SortType
 from modelcheck.loader.errors.parametric import NonIntegerSymbolicParameter
 from modelcheck.loader.parameter_overrides import INTEGER_OPERATORS
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.loader.syntax.parameters import find_parameters
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError
 
@@ -29,7 +28,7 @@ class ModelSizes:
 
     def __init__(self, spec: PreparedSpec) -> None:
         self._file = file = spec.loaded.file
-        self._declared = find_parameters(file.tree, file.source)
+        self._declared = file.declarations
         self._fixed = {name for name, _ in spec.parameters}
         self.values = integer_parameters(file)
         types = (named.type for named in spec.loaded.module.named)
@@ -134,7 +133,7 @@ class ModelSizes:
 
 def integer_parameters(file: LoadedFile) -> dict[str, int]:
     """Return the values of the integer parameters and literal sizes, even the implicit ones."""
-    declared = find_parameters(file.tree, file.source).parameters
+    declared = file.declarations.parameters
     values = {name: declaration.default for name, declaration in declared.items()}
     values |= {parameter.name: parameter.value for parameter in file.parameters}
     return {name: value for name, value in values.items() if type(value) is int}
@@ -142,5 +141,5 @@ def integer_parameters(file: LoadedFile) -> dict[str, int]:
 
 def quotas(file: LoadedFile) -> dict[str, str]:
     """Return the sort of each quota."""
-    declared = find_parameters(file.tree, file.source).parameters
+    declared = file.declarations.parameters
     return {name: quota.sort for name, quota in declared.items() if quota.sort is not None}
