@@ -6,13 +6,13 @@ from pathlib import Path
 from typing import Final
 
 import pytest
+from support.spec_library import lower_cached_spec, main_spec_name
 
 from modelcheck.ir.traversal import free_variables
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.prove.command import prove_all
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.strengthening.vocabulary import mine_numeric, mine_vocabulary
-from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
 
 SPECS: Final = Path(__file__).parents[3] / "specs"
 HELPERS: Final = {"delivery_log", "orders", "promises"}
@@ -61,9 +61,7 @@ def test_two_comprehensions_may_use_the_same_name(tmp_path: Path, for_all: tuple
 @pytest.mark.no_cover
 @pytest.mark.parametrize("path", LIBRARY, ids=lambda path: path.stem)
 def test_every_mined_predicate_of_a_library_spec_is_closed(path: Path) -> None:
-    target = resolve_single_target(str(path))
-    file, (spec, *_) = load_target(target, ())
-    normal = normalise(prepare_spec(target, (), file, spec).loaded.module)
+    normal = normalise(lower_cached_spec(path, main_spec_name(path)).module)
     for template in (mine_numeric(normal) | mine_vocabulary(normal, is_rich=False)).values():
         free = {local.name for local in free_variables(template.condition)}
         assert free <= {parameter.name for parameter in template.parameters}
