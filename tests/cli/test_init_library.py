@@ -35,12 +35,6 @@ def folder(tmp_path, monkeypatch):
     return tmp_path
 
 
-def write_files(files: dict[str, str]) -> None:
-    for name, text in files.items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        Path(name).write_text(text, encoding="utf-8")
-
-
 def tree() -> dict[str, bytes | None]:
     """Return the content of each file under the working directory, and `None` for a folder."""
     return {p.as_posix(): p.read_bytes() if p.is_file() else None for p in Path().rglob("*")}
@@ -53,10 +47,10 @@ def test_the_list_has_one_line_for_each_protocol(capsys) -> None:
     assert ["causal_broadcast", "Causal broadcast with vector clocks."] in rows
 
 
-def test_the_list_executes_no_file_and_fits_a_terminal(folder, monkeypatch, capsys) -> None:
-    write_files(
-        {"a.py": f'"""{"word " * 30}\n\nMore."""\nraise SystemExit(1)', "a.toml": "", "b.py": ""}
-    )
+def test_the_list_executes_no_file_and_fits_a_terminal(write, folder, monkeypatch, capsys) -> None:
+    write("a.py", f'"""{"word " * 30}\n\nMore."""\nraise SystemExit(1)')
+    write("a.toml", "")
+    write("b.py", "")
     monkeypatch.setattr(library, "library_folder", lambda: folder)
     monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
     monkeypatch.setenv("COLUMNS", "30")
@@ -108,7 +102,7 @@ def test_the_import_closure_has_the_modules_that_python_imports(protocol) -> Non
     }
 
 
-def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder) -> None:
+def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(write, folder) -> None:
     files = {
         "spec.py": "import a.b.c, enum",
         "a/__init__.py": "from . import d",
@@ -118,7 +112,10 @@ def test_the_import_closure_follows_indirect_relative_and_cyclic_imports(folder)
         "a/e.toml": "",
         "g.py": "",
     }
-    write_files({**files, "a/unused.py": "", "spec.toml": ""})
+    for name, text in files.items():
+        write(name, text)
+    write("a/unused.py", "")
+    write("spec.toml", "")
     closure = library.import_closure(folder / "spec.py")
     assert sorted(closure.files) == sorted(folder / each for each in files if each != "spec.py")
     assert closure.top_level_names == {"a", "enum", "g", "spec"}
@@ -179,9 +176,9 @@ def test_an_identical_helper_is_kept(newline, capsys) -> None:
     ],
 )
 def test_a_conflicting_helper_is_rejected_with_a_valid_suggestion(
-    protocol, existing, capsys
+    write, protocol, existing, capsys
 ) -> None:
-    write_files({existing: "# mine"})
+    write(existing, "# mine")
     before = tree()
     assert run(["init", "mine", "--from", protocol]) == 2
     assert tree() == before
@@ -190,8 +187,8 @@ def test_a_conflicting_helper_is_rejected_with_a_valid_suggestion(
 
 
 @pytest.mark.parametrize("existing", ["mine.py", "mine.toml", "all_n"])
-def test_an_existing_file_is_not_overwritten(existing, capsys) -> None:
-    write_files({existing: "# mine"})
+def test_an_existing_file_is_not_overwritten(write, existing, capsys) -> None:
+    write(existing, "# mine")
     assert run(["init", "mine", "--from", "bracha_broadcast"]) == 2
     assert f"`{existing}`" in capsys.readouterr().err
     assert tree() == {existing: b"# mine"}

@@ -155,14 +155,8 @@ NATIVE = "check --keep-going --engine native --cross-check off"
 PYTHON = "check --keep-going --engine python"
 
 
-def write_spec(folder: Path, source: str) -> Path:
-    path = folder / "members.py"
-    path.write_text(source)
-    return path
-
-
-def write_case(folder: Path, name: str, extra: str = "") -> Path:
-    return write_spec(folder, SPEC.format(**CASES[name], extra=extra))
+def write_case(write, name: str, extra: str = "") -> Path:
+    return write("members.py", SPEC.format(**CASES[name], extra=extra))
 
 
 def verdicts(command: str, path: Path, capsys) -> dict[str, str]:
@@ -178,24 +172,24 @@ def verdicts(command: str, path: Path, capsys) -> dict[str, str]:
 @pytest.mark.thorough
 @pytest.mark.parametrize("command", [NATIVE, PYTHON])
 @pytest.mark.parametrize("name", COMPILED)
-def test_an_action_takes_the_members_of_its_shape(name, command, tmp_path, capsys):
-    found = verdicts(command, write_case(tmp_path, name), capsys)
+def test_an_action_takes_the_members_of_its_shape(name, command, write, capsys):
+    found = verdicts(command, write_case(write, name), capsys)
     assert (found["not_taken"], found["not_strayed"]) == ("violated", "holds")
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("command", ["bmc --max-depth 2 --keep-going", "prove"])
 @pytest.mark.parametrize("name", ENCODED)
-def test_the_encoding_takes_the_same_members(name, command, tmp_path, capsys):
-    found = verdicts(command, write_case(tmp_path, name), capsys)
+def test_the_encoding_takes_the_same_members(name, command, write, capsys):
+    found = verdicts(command, write_case(write, name), capsys)
     assert found["not_taken"] == "violated"
     assert found["not_strayed"] in {"holds", "inconclusive"}
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", CASES)
-def test_the_python_tier_takes_the_same_members(name, tmp_path, capsys):
-    found = verdicts(PYTHON, write_case(tmp_path, name, PYTHON_TIER), capsys)
+def test_the_python_tier_takes_the_same_members(name, write, capsys):
+    found = verdicts(PYTHON, write_case(write, name, PYTHON_TIER), capsys)
     assert (found["not_taken"], found["not_strayed"]) == ("violated", "holds")
 
 
@@ -226,12 +220,10 @@ TAKEN, OTHER ="""
         ("Short", "Short", "{'a': 1, 'undeclared': 1}"),
     ],
 )
-def test_a_dict_that_may_have_the_type_is_offered(
-    parameter, element, member, extra, tmp_path, capsys
-):
+def test_a_dict_that_may_have_the_type_is_offered(parameter, element, member, extra, write, capsys):
     parts = case(parameter, "", "1", is_taken="m['a'] == 1", pool=f"list[{element}]")
     source = SPEC.format(**parts | {"initial": f"[{member}]"}, extra=extra)
-    path = write_spec(tmp_path, source.replace("\nTAKEN, OTHER =", DICTS))
+    path = write("members.py", source.replace("\nTAKEN, OTHER =", DICTS))
     assert verdicts("check --keep-going", path, capsys)["not_taken"] == "violated"
 
 
@@ -257,7 +249,7 @@ class Derived(Short):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("place", SUBCLASS_PLACES)
-def test_a_subclass_is_offered_wherever_it_is_defined(place, tmp_path, monkeypatch, capsys):
+def test_a_subclass_is_offered_wherever_it_is_defined(write, place, tmp_path, monkeypatch, capsys):
     for folder in ("library", "specs"):
         (tmp_path / folder).mkdir()
     (tmp_path / "library" / "distant_dicts.py").write_text(DISTANT_DICTS)
@@ -265,23 +257,23 @@ def test_a_subclass_is_offered_wherever_it_is_defined(place, tmp_path, monkeypat
     parts = case("Short", "", "1", is_taken="m['a'] == 1", pool="list[Short | Derived]")
     source = SPEC.format(**parts | {"initial": "[{'a': 1, 'c': 1}]"}, extra="")
     source = source.replace("\nTAKEN, OTHER =", f"\n{SUBCLASS_PLACES[place]}\nTAKEN, OTHER =")
-    path = write_spec(tmp_path / "specs", source)
+    path = write("specs/members.py", source)
     assert verdicts("check --keep-going", path, capsys)["not_taken"] == "violated"
 
 
 @pytest.mark.mostly_thorough
 @pytest.mark.parametrize("name", COMPILED)
-def test_the_interpreter_takes_the_same_members(name, tmp_path):
-    space = cached_state_space(write_case(tmp_path, name), "Members")
+def test_the_interpreter_takes_the_same_members(name, write):
+    space = cached_state_space(write_case(write, name), "Members")
     assert SemanticsComparison(space).compare_states().complete
 
 
 @needs_tlc
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", ["tag_in_union", "integer_tag", "half_bounded"])
-def test_tlc_takes_the_same_members(name, tmp_path):
-    path = write_spec(
-        tmp_path,
+def test_tlc_takes_the_same_members(write, name, tmp_path):
+    path = write(
+        "members.py",
         SPEC.format(**CASES[name], extra="").replace("return not self.took", "return True"),
     )
     assert tlc_disagreements(path, "Members", tmp_path) == []
@@ -326,18 +318,18 @@ CLAIMS = """
 @pytest.mark.parametrize("command", ["check --keep-going --cross-check off", PYTHON])
 @pytest.mark.parametrize("collection", ["self.pool", "ALL", "TAGGED"])
 @pytest.mark.parametrize("guard", ["require(m in {})", "if m not in {}: return True"])
-def test_an_invariant_takes_the_members_of_its_shape(guard, collection, command, tmp_path, capsys):
+def test_an_invariant_takes_the_members_of_its_shape(guard, collection, command, write, capsys):
     claims = CLAIMS.format(kind="invariant", guard=guard.format(collection), wrap="")
-    found = verdicts(command, write_spec(tmp_path, TAGGED_POOL + claims), capsys)
+    found = verdicts(command, write("members.py", TAGGED_POOL + claims), capsys)
     assert (found["small"], found["tagged"]) == ("violated", "holds")
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("collection", ["ALL", "TAGGED"])
-def test_a_temporal_claim_takes_the_members_of_its_shape(collection, tmp_path, capsys):
+def test_a_temporal_claim_takes_the_members_of_its_shape(collection, write, capsys):
     claims = CLAIMS.format(kind="temporal", guard=f"require(m in {collection})", wrap="always")
     source = TAGGED_POOL + claims.replace("always(", "always(lambda: ")
-    found = verdicts("check --keep-going", write_spec(tmp_path, source), capsys)
+    found = verdicts("check --keep-going", write("members.py", source), capsys)
     assert (found["small"], found["tagged"]) == ("violated", "holds")
 
 
@@ -361,8 +353,8 @@ FAIR_METHOD = """
     [TAGGED_POOL.replace("@action", '@action(fair="weak")'), TAGGED_POOL + FAIR_METHOD],
     ids=["option", "method"],
 )
-def test_fairness_covers_a_member_that_exceeds_a_bound(source, command, tmp_path, capsys):
-    assert verdicts(command, write_spec(tmp_path, source + DRAINED), capsys)["drained"] == "holds"
+def test_fairness_covers_a_member_that_exceeds_a_bound(source, command, write, capsys):
+    assert verdicts(command, write("members.py", source + DRAINED), capsys)["drained"] == "holds"
 
 
 FOR_ALL = """
@@ -400,6 +392,6 @@ class Pool(Spec):
 
 
 @pytest.mark.thorough
-def test_a_proof_for_all_sizes_takes_the_members_of_its_shape(tmp_path, capsys):
-    found = verdicts("prove --for-all Process", write_spec(tmp_path, FOR_ALL), capsys)
+def test_a_proof_for_all_sizes_takes_the_members_of_its_shape(write, capsys):
+    found = verdicts("prove --for-all Process", write("members.py", FOR_ALL), capsys)
     assert (found["small"], found["tagged"]) == ("violated", "holds")

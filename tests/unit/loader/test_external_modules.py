@@ -60,7 +60,7 @@ FROM_ENVIRONMENT = os.environ.get("TRIES", "3")
 
 
 @pytest.fixture(autouse=True)
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def folder(write, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Create a folder for specs, and importable folders beside it."""
     (tmp_path / "src").mkdir()
     installed = tmp_path / "site-packages"
@@ -70,13 +70,9 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.syspath_prepend(str(tmp_path / "src"))
     monkeypatch.delitem(sys.modules, "tables", raising=False)
     (tmp_path / "specs").mkdir()
-    write_modules(tmp_path, metrics=METRICS, settings=SETTINGS)
+    write("src/metrics.py", METRICS)
+    write("src/settings.py", SETTINGS)
     return tmp_path
-
-
-def write_modules(folder: Path, **texts: str) -> None:
-    for name, text in texts.items():
-        (folder / "src" / f"{name}.py").write_text(text, "utf-8")
 
 
 def load_and_read(folder: Path, *lines: str) -> object:
@@ -111,9 +107,9 @@ def test_a_change_made_before_importing_a_run_once_module_is_not_shared(folder: 
     assert load_and_read(folder, "import metrics, settings", probe) == ({"tries": 3}, {})
 
 
-def test_run_once_modules_can_be_imported_in_any_order(folder: Path) -> None:
+def test_run_once_modules_can_be_imported_in_any_order(write, folder: Path) -> None:
     for name in ("orders", "prices"):
-        write_modules(folder, **{name: METRICS.replace("metrics", name)})
+        write(f"src/{name}.py", METRICS.replace("metrics", name))
     load_and_read(folder, "import settings, orders, metrics")
     load_and_read(folder, "import settings, orders, metrics")
     load_and_read(folder, "import prices")
@@ -153,10 +149,9 @@ def test_a_module_sees_the_environment_of_the_importing_spec(folder: Path) -> No
     assert load_and_read(folder, *probe) == "3"
 
 
-def test_a_registration_by_a_module_is_visible_only_if_it_is_imported(folder: Path) -> None:
-    write_modules(
-        folder, registry="KNOWN = []\n", plugin="import registry\nregistry.KNOWN.append(1)\n"
-    )
+def test_a_registration_by_a_module_is_visible_only_if_it_is_imported(write, folder: Path) -> None:
+    write("src/registry.py", "KNOWN = []\n")
+    write("src/plugin.py", "import registry\nregistry.KNOWN.append(1)\n")
     both = ("import registry", "import plugin", "FOUND = len(registry.KNOWN)")
     for _ in range(2):
         assert load_and_read(folder, *both) == 1
@@ -164,8 +159,8 @@ def test_a_registration_by_a_module_is_visible_only_if_it_is_imported(folder: Pa
         assert load_and_read(folder, "import plugin, registry", "FOUND = len(registry.KNOWN)") == 1
 
 
-def test_a_module_is_executed_once_for_each_spec(folder: Path) -> None:
-    write_modules(folder, large="import tables\ntables.KNOWN.append('large')\n")
+def test_a_module_is_executed_once_for_each_spec(write, folder: Path) -> None:
+    write("src/large.py", "import tables\ntables.KNOWN.append('large')\n")
     for _ in range(3):
         times = load_and_read(folder, "import large, tables", "FOUND = tables.KNOWN.count('large')")
         assert times == 1
@@ -187,15 +182,18 @@ def test_a_module_that_replaces_an_installed_one_is_classified_again(
         assert ("tables" in reimported_modules(folder / "specs")) == (place == "src")
 
 
-def test_a_changed_file_is_read_again(folder: Path) -> None:
-    write_modules(folder, large="MOST = 3\n")
+def test_a_changed_file_is_read_again(write, folder: Path) -> None:
+    write("src/large.py", "MOST = 3\n")
     assert load_and_read(folder, "from large import MOST as FOUND") == 3
-    write_modules(folder, large="MOST = 10\n")
+    write("src/large.py", "MOST = 10\n")
     assert load_and_read(folder, "from large import MOST as FOUND") == 10
 
 
-def test_a_module_beside_the_spec_shadows_the_imports_of_external_modules(folder: Path) -> None:
-    write_modules(folder, rules="MOST = 3\n", large="from rules import MOST\n")
+def test_a_module_beside_the_spec_shadows_the_imports_of_external_modules(
+    write, folder: Path
+) -> None:
+    write("src/rules.py", "MOST = 3\n")
+    write("src/large.py", "from rules import MOST\n")
     probe = ("from large import MOST as FOUND",)
     assert load_and_read(folder, *probe) == 3
     beside = folder / "specs" / "rules.py"
@@ -236,8 +234,8 @@ def test_an_editable_install_counts_as_user_code(
     assert load_spec_file(path, {}).namespace["FOUND"] == 3
 
 
-def test_parameters_of_a_module_that_is_executed_once_can_be_set_once(folder: Path) -> None:
-    write_modules(folder, metrics=f"from typing import Final\n{METRICS}N: Final = 3\n")
+def test_parameters_of_a_module_that_is_executed_once_can_be_set_once(write, folder: Path) -> None:
+    write("src/metrics.py", f"from typing import Final\n{METRICS}N: Final = 3\n")
     path = folder / "specs" / "s.py"
     path.write_text(f"import metrics\nFOUND = metrics.N{SPEC}", "utf-8")
     assert load_spec_file(path, {"metrics.N": "5"}).namespace["FOUND"] == 5

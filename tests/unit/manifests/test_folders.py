@@ -18,19 +18,14 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-def write_files(**texts: str) -> None:
-    for name, text in texts.items():
-        path = Path(name)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, encoding="utf-8")
-
-
 def spec_paths(folder: DiscoveryResult) -> list[str]:
     return [each.as_posix() for each in folder.specs]
 
 
-def test_links_are_followed_and_each_folder_is_searched_once() -> None:
-    write_files(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "shared/deep/c.py": SPEC})
+def test_links_are_followed_and_each_folder_is_searched_once(write) -> None:
+    write("specs/a.py", SPEC)
+    write("shared/b.py", SPEC)
+    write("shared/deep/c.py", SPEC)
     Path("specs/0").symlink_to("../shared", target_is_directory=True)
     Path("specs/again").symlink_to("../shared", target_is_directory=True)
     Path("shared/deep/back").symlink_to("../..", target_is_directory=True)
@@ -40,16 +35,22 @@ def test_links_are_followed_and_each_folder_is_searched_once() -> None:
     assert result.notes == ()
 
 
-def test_a_link_that_git_wrote_as_text_is_followed() -> None:
-    write_files(**{"specs/a.py": SPEC, "shared/b.py": SPEC, "specs/shared": "../shared"})
-    write_files(**{"specs/LICENSE": "Apache/MIT", "specs/README": "../shared\n"})
+def test_a_link_that_git_wrote_as_text_is_followed(write) -> None:
+    write("specs/a.py", SPEC)
+    write("shared/b.py", SPEC)
+    write("specs/shared", "../shared")
+    write("specs/LICENSE", "Apache/MIT")
+    write("specs/README", "../shared\n")
     assert spec_paths(discover(Path("specs"))) == ["specs/../shared/b.py", "specs/a.py"]
 
 
 def test_unreadable_entries_are_listed_so_that_checking_them_reports_the_error(
+    write,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    write_files(**{"specs/a.py": SPEC, "specs/locked/b.py": SPEC, "specs/notes.txt": ""})
+    write("specs/a.py", SPEC)
+    write("specs/locked/b.py", SPEC)
+    write("specs/notes.txt", "")
     Path("specs/gone").symlink_to("../nowhere")
     Path("specs/lost.py").symlink_to("lost_too.py")
     Path("specs/data.csv").symlink_to("nowhere.csv")
@@ -68,12 +69,18 @@ def test_unreadable_entries_are_listed_so_that_checking_them_reports_the_error(
     assert spec_paths(result) == ["specs/a.py", *wrong]
 
 
-def test_skipped_files_are_noted_once_per_reason() -> None:
-    write_files(**{"specs/a.py": SPEC, "specs/old.py": "print 'old'", "specs/.b.py": SPEC})
-    write_files(**{f"specs/{name}/x.py": SPEC for name in (".git", "node_modules", "env")})
-    write_files(**{"specs/env/pyvenv.cfg": "", "specs/__pycache__/a.pyc": "", "specs/.cache/x": ""})
+def test_skipped_files_are_noted_once_per_reason(write) -> None:
+    write("specs/a.py", SPEC)
+    write("specs/old.py", "print 'old'")
+    write("specs/.b.py", SPEC)
+    for name in (".git", "node_modules", "env"):
+        write(f"specs/{name}/x.py", SPEC)
+    write("specs/env/pyvenv.cfg", "")
+    write("specs/__pycache__/a.pyc", "")
+    write("specs/.cache/x", "")
     frame = "import pandas_of_tomorrow as p\nclass F(p.Frame): ...\n"
-    write_files(**{f"specs/{name}.py": frame for name in "fghij"})
+    for name in "fghij":
+        write(f"specs/{name}.py", frame)
     result = discover(Path("specs"))
     assert spec_paths(result) == ["specs/a.py"]
     why = "a base class comes from `pandas_of_tomorrow`, which is not found"
@@ -84,13 +91,10 @@ def test_skipped_files_are_noted_once_per_reason() -> None:
     )
 
 
-def test_a_folder_manifest_excludes_the_paths_it_lists() -> None:
-    write_files(
-        **{f"specs/{name}": SPEC for name in ("a.py", "test_a.py", "drafts/b.py", "in/test_c.py")}
-    )
-    write_files(
-        **{"specs/modelcheck.toml": '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]'}
-    )
+def test_a_folder_manifest_excludes_the_paths_it_lists(write) -> None:
+    for name in ("a.py", "test_a.py", "drafts/b.py", "in/test_c.py"):
+        write(f"specs/{name}", SPEC)
+    write("specs/modelcheck.toml", '[folder]\nleaveOut = ["test_*.py", "drafts", "scratch"]')
     result = discover(Path())
     assert spec_paths(result) == ["specs/a.py", "specs/in/test_c.py"]
     note = "skipped `specs/drafts`, `specs/test_a.py`: excluded by specs/modelcheck.toml"
@@ -114,9 +118,10 @@ def test_a_folder_manifest_excludes_the_paths_it_lists() -> None:
     ],
 )
 def test_an_invalid_folder_manifest_is_rejected(
-    text: str, code: str, place: int, sentence: str
+    write, text: str, code: str, place: int, sentence: str
 ) -> None:
-    write_files(**{"specs/a.py": SPEC, "specs/modelcheck.toml": text})
+    write("specs/a.py", SPEC)
+    write("specs/modelcheck.toml", text)
     with pytest.raises(ConfigError) as caught:
         discover(Path("specs"))
     (diagnostic,) = [each for each in caught.value.diagnostics if each.code == code]

@@ -66,12 +66,6 @@ def prove_verdicts(spec: str, for_all: tuple[str, ...] = ()) -> dict[str, object
     return {each.name: each.verdict for each in outcome.result.properties}
 
 
-def write_spec_file(folder: Path, text: str) -> str:
-    path = folder / "spec.py"
-    path.write_text(text, encoding="utf-8")
-    return str(path)
-
-
 @pytest.mark.thorough
 def test_a_false_assumption_of_a_variant_proves_nothing() -> None:
     verdicts = prove_verdicts(f"{ALL_N / 'bracha.py'}::ThreeProcesses")
@@ -80,27 +74,27 @@ def test_a_false_assumption_of_a_variant_proves_nothing() -> None:
 
 
 @pytest.mark.thorough
-def test_an_init_that_raises_is_an_evaluation_error(tmp_path: Path) -> None:
-    spec = write_spec_file(tmp_path, STARTS.format(guard="10 // self.x >= 0"))
+def test_an_init_that_raises_is_an_evaluation_error(write) -> None:
+    spec = str(write("spec.py", STARTS.format(guard="10 // self.x >= 0")))
     for for_all in ((), ("M",)):
         verdict = prove_verdicts(spec, for_all)[ClaimKind.EVALUATION.value]
         assert isinstance(verdict, Violated)
         assert "ZeroDivisionError" in str(verdict.trace.steps[0].error)
 
 
-def test_a_spec_without_an_initial_state_is_an_evaluation_error(tmp_path: Path) -> None:
-    spec = write_spec_file(tmp_path, STARTS.format(guard="self.x > M"))
+def test_a_spec_without_an_initial_state_is_an_evaluation_error(write) -> None:
+    spec = str(write("spec.py", STARTS.format(guard="self.x > M")))
     verdict = prove_verdicts(spec)[ClaimKind.EVALUATION.value]
     assert isinstance(verdict, Violated)
     assert "no initial state" in str(verdict.trace.steps[0].error)
 
 
 def test_an_init_that_is_disabled_before_it_sets_its_fields_is_an_evaluation_error(
-    tmp_path: Path,
+    write,
 ) -> None:
     # The unset fields must not cause an internal error.
     text = STARTS.replace("self.x = oneof(range(0, M + 1))", "require(1 > 2)\n        self.x = 0")
-    verdicts = prove_verdicts(write_spec_file(tmp_path, text.format(guard="True")))
+    verdicts = prove_verdicts(str(write("spec.py", text.format(guard="True"))))
     assert isinstance(verdicts[ClaimKind.EVALUATION.value], Violated)
     assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
 
@@ -121,10 +115,10 @@ def test_an_init_that_is_disabled_before_it_sets_its_fields_is_an_evaluation_err
     ],
 )
 def test_every_size_must_be_proved_to_have_an_initial_state(
-    tmp_path: Path, guard: str, *, always: bool
+    write, guard: str, *, always: bool
 ) -> None:
     # With the guard `M < 6`, M = 6 has no initial state, so nothing may be proved for all M.
-    spec = write_spec_file(tmp_path, STARTS.format(guard=guard))
+    spec = str(write("spec.py", STARTS.format(guard=guard)))
     verdicts = prove_verdicts(spec, ("M",))
     if always:
         assert all(isinstance(each, Holds) for each in verdicts.values())
@@ -136,9 +130,9 @@ def test_every_size_must_be_proved_to_have_an_initial_state(
 
 
 def test_a_size_without_an_initial_state_is_detected_when_one_claim_is_selected(
-    tmp_path: Path,
+    write,
 ) -> None:
-    spec = write_spec_file(tmp_path, STARTS.format(guard="M < 6"))
+    spec = str(write("spec.py", STARTS.format(guard="M < 6")))
     (outcome,) = prove_all(ProveRequest(spec, for_all=("M",), properties=("small",)))
     assert isinstance(outcome, Outcome)
     assert outcome.exit_code == ExitCode.EVALUATION
@@ -147,10 +141,10 @@ def test_a_size_without_an_initial_state_is_detected_when_one_claim_is_selected(
 
 
 @pytest.mark.thorough
-def test_a_claim_that_raises_in_some_state_is_an_evaluation_error(tmp_path: Path) -> None:
+def test_a_claim_that_raises_in_some_state_is_an_evaluation_error(write) -> None:
     text = STARTS.format(guard="True").replace("self.x <= M", "8 // (self.x - 2) < 9")
     for for_all in ((), ("M",)):
-        verdicts = prove_verdicts(write_spec_file(tmp_path, text), for_all)
+        verdicts = prove_verdicts(str(write("spec.py", text)), for_all)
         assert verdicts["small"] == Inconclusive(Reason.EVALUATION)
         violation = verdicts[ClaimKind.EVALUATION.value]
         assert isinstance(violation, Violated)
@@ -194,9 +188,9 @@ class Ring(Spec):
 
 
 @pytest.mark.thorough
-def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(tmp_path: Path) -> None:
+def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(write) -> None:
     # The counterexample is longer than k, so z3 does not find it.
-    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, RING), k=2))
+    (outcome,) = prove_all(ProveRequest(str(write("spec.py", RING)), k=2))
     assert isinstance(outcome, Outcome)
     verdicts = {each.name: each.verdict for each in outcome.result.properties}
     violation = verdicts["never_at_seven"]
@@ -210,10 +204,10 @@ def test_a_claim_with_a_counterexample_is_violated_instead_of_non_inductive(tmp_
 
 
 def test_the_counterexample_to_induction_of_evaluation_is_the_step_that_raises(
-    tmp_path: Path,
+    write,
 ) -> None:
     (outcome,) = prove_all(
-        ProveRequest(write_spec_file(tmp_path, RING), k=1, properties=("evaluation",))
+        ProveRequest(str(write("spec.py", RING)), k=1, properties=("evaluation",))
     )
     assert isinstance(outcome, Outcome)
     (claim,) = outcome.result.proofs
@@ -228,25 +222,25 @@ def test_the_counterexample_to_induction_of_evaluation_is_the_step_that_raises(
 
 
 def test_the_explicit_search_finds_a_counterexample_if_encoding_times_out(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    write, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def time_out(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.proofs.prove.methods.fixed_size.encode_spec", time_out)
-    verdicts = prove_verdicts(write_spec_file(tmp_path, RING))
+    verdicts = prove_verdicts(str(write("spec.py", RING)))
     assert isinstance(verdicts["never_at_seven"], Violated)
     assert verdicts["together"] == Inconclusive(Reason.TIME)
 
 
 def test_a_certificate_that_times_out_makes_the_result_inconclusive(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    write, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def time_out(*_: object) -> None:
         raise CancelledError(Reason.TIME)
 
     monkeypatch.setattr("modelcheck.proofs.prove.methods.fixed_size.build_certificate", time_out)
-    spec = write_spec_file(tmp_path, STARTS.format(guard="True"))
+    spec = str(write("spec.py", STARTS.format(guard="True")))
     (outcome,) = prove_all(ProveRequest(spec, wants_certificate=True))
     assert isinstance(outcome, Outcome)
     assert outcome.result.note is not None
@@ -255,10 +249,10 @@ def test_a_certificate_that_times_out_makes_the_result_inconclusive(
 
 @pytest.mark.thorough
 def test_an_assumption_is_needed_even_if_only_out_of_bounds_traces_violate_the_claim(
-    tmp_path: Path,
+    write,
 ) -> None:
     text = STARTS.format(guard=True).replace("oneof(range(0, M + 1))", "0").replace(">= 2", ">= 0")
-    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, text), for_all=("M",)))
+    (outcome,) = prove_all(ProveRequest(str(write("spec.py", text)), for_all=("M",)))
     assert isinstance(outcome, Outcome)
     (needed,) = next(
         each.assumption_necessity for each in outcome.result.proofs if each.name == "small"
@@ -268,7 +262,7 @@ def test_an_assumption_is_needed_even_if_only_out_of_bounds_traces_violate_the_c
 
 @pytest.mark.thorough
 def test_a_longer_trace_shows_the_need_for_an_assumption_if_shorter_ones_go_out_of_bounds(
-    tmp_path: Path,
+    write,
 ) -> None:
     text = (
         STARTS.format(guard=True)
@@ -277,7 +271,7 @@ def test_a_longer_trace_shows_the_need_for_an_assumption_if_shorter_ones_go_out_
     )
     text = text.replace("self.x > 1", "self.x < M").replace("self.x -= 1", "self.x += 1")
     text = text.replace("self.x <= M", "self.x <= M and (M >= 5 or self.x < 4)")
-    (outcome,) = prove_all(ProveRequest(write_spec_file(tmp_path, text), for_all=("M",)))
+    (outcome,) = prove_all(ProveRequest(str(write("spec.py", text)), for_all=("M",)))
     assert isinstance(outcome, Outcome)
     (needed,) = next(
         each.assumption_necessity for each in outcome.result.proofs if each.name == "small"
@@ -318,12 +312,12 @@ def test_ctrl_c_in_a_z3_call_during_encoding_leaves_the_claims_interrupted(
 
 
 @pytest.mark.thorough
-def test_a_variant_is_proved_with_its_own_parameters(tmp_path: Path) -> None:
+def test_a_variant_is_proved_with_its_own_parameters(write) -> None:
     text = STARTS.format(guard=True).replace("require\n", "require, variant\n")
     text = text.replace("= 4\n", "= 4\nSPARE: Final[int] = 0\nTOP: Final[int] = M + SPARE\n")
     text = text.replace("le=M", "le=TOP").replace("M + 1", "TOP + 1")
     text += '\n@variant(breaks="small", parameters={"SPARE": 1})\nclass More(Halves): ...\n'
-    spec = f"{write_spec_file(tmp_path, text)}::More"
+    spec = f"{write('spec.py', text)}::More"
     (outcome,) = prove_all(ProveRequest(spec, for_all=("M",), cross_check=0))
     assert isinstance(outcome, Outcome)
     assert [claim.name for claim, _ in outcome.result.violations] == ["small"]

@@ -60,11 +60,6 @@ SUPPORT: Final = "self.b <= self.a"
 ALL: Final = {"easy", "dependent", "support", "evaluation"}
 
 
-def write_chain(folder: Path, text: str = CHAIN) -> str:
-    (folder / "chain.py").write_text(text, encoding="utf-8")
-    return str(folder / "chain.py")
-
-
 def prove(path: str, **options) -> Result:
     (outcome,) = prove_all(ProveRequest(path, for_all=("P",), **options))
     return outcome.result
@@ -74,8 +69,8 @@ def proved(result: Result) -> set[str]:
     return {claim.name for claim in result.properties if isinstance(claim.verdict, Holds)}
 
 
-def make_prover(folder: Path, seconds: float | None = None, **options) -> ParameterizedProver:
-    spec = prepare_single_spec(write_chain(folder), ())
+def make_prover(write, seconds: float | None = None, **options) -> ParameterizedProver:
+    spec = prepare_single_spec(str(write("chain.py", CHAIN)), ())
     return ParameterizedProver(spec, ("P",), Deadline.after(seconds), **options)
 
 
@@ -97,9 +92,9 @@ def needs_effort(claim: str, least: float) -> Callable[[str, float], object]:
 
 
 @pytest.mark.thorough
-def test_a_lemma_without_an_encoding_is_reported_and_never_assumed(tmp_path: Path) -> None:
-    path = write_chain(
-        tmp_path, CHAIN.replace(SUPPORT, "all(p in self.a for p in sorted(self.b)[:9])")
+def test_a_lemma_without_an_encoding_is_reported_and_never_assumed(write, tmp_path: Path) -> None:
+    path = str(
+        write("chain.py", CHAIN.replace(SUPPORT, "all(p in self.a for p in sorted(self.b)[:9])"))
     )
     result = prove(path, wants_certificate=True)
     assert proved(result) == {"easy"}
@@ -119,19 +114,19 @@ def test_a_lemma_without_an_encoding_is_reported_and_never_assumed(tmp_path: Pat
     ("divisor", "is_safe"), [("2", True), ("(2 - len(self.a) // 3 * 2)", False)]
 )
 def test_evaluation_covers_the_errors_of_a_claim_that_is_left_out(
-    tmp_path: Path, divisor: str, is_safe: bool
+    write, divisor: str, is_safe: bool
 ) -> None:
     count = "len({2 * i for i in range(len(self.a))})"
     lookup = "{2: 0}" + f"[{divisor}]"
     spec = prepare_single_spec(
-        write_chain(tmp_path, CHAIN.replace(SUPPORT, f"{count} >= {lookup}")), ()
+        str(write("chain.py", CHAIN.replace(SUPPORT, f"{count} >= {lookup}"))), ()
     )
     names = ParameterizedProver(spec, ("P",), Deadline(None)).proved_names()
     assert names == ({"easy", "evaluation"} if is_safe else {"easy"})
 
 
-def test_a_selection_without_any_encoding_is_refused(tmp_path: Path) -> None:
-    path = write_chain(tmp_path, CHAIN.replace(SUPPORT, "len(sorted(self.b)[:9]) >= 0"))
+def test_a_selection_without_any_encoding_is_refused(write) -> None:
+    path = str(write("chain.py", CHAIN.replace(SUPPORT, "len(sorted(self.b)[:9]) >= 0")))
     (outcome,) = prove_all(ProveRequest(path, for_all=("P",), properties=("support",)))
     assert [diagnostic.code for diagnostic in outcome.error.diagnostics] == ["MC356"]
 
@@ -144,60 +139,60 @@ def test_a_step_without_an_encoding_is_refused_before_any_search(tmp_path, monke
 
 
 @pytest.mark.thorough
-def test_a_hopeless_lemma_costs_only_the_claims_that_need_it(tmp_path: Path, monkeypatch) -> None:
+def test_a_hopeless_lemma_costs_only_the_claims_that_need_it(write, monkeypatch) -> None:
     intercept(monkeypatch, needs_effort("support", inf))
-    assert make_prover(tmp_path).proved_names() == {"easy", "evaluation"}
-    assert make_prover(tmp_path, seconds=600).proved_names() == ALL
+    assert make_prover(write).proved_names() == {"easy", "evaluation"}
+    assert make_prover(write, seconds=600).proved_names() == ALL
 
 
 @pytest.mark.thorough
-def test_a_claim_is_tried_again_once_its_lemma_is_proved(tmp_path: Path, monkeypatch) -> None:
+def test_a_claim_is_tried_again_once_its_lemma_is_proved(write, monkeypatch) -> None:
     intercept(monkeypatch, needs_effort("support", 2_000_000))
-    assert make_prover(tmp_path).proved_names() == ALL
+    assert make_prover(write).proved_names() == ALL
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("reason", [Reason.TIME, Reason.MEMORY])
-def test_a_limit_keeps_only_the_closed_proofs(tmp_path: Path, monkeypatch, reason: Reason) -> None:
+def test_a_limit_keeps_only_the_closed_proofs(write, monkeypatch, reason: Reason) -> None:
     def cancel(name: str, _: float) -> None:
         if name == "support":  # `dependent` is discharged by now, and cites it
             raise CancelledError(reason)
 
     intercept(monkeypatch, cancel)
-    result = prove(write_chain(tmp_path), wants_certificate=True)
+    result = prove(str(write("chain.py", CHAIN)), wants_certificate=True)
     assert (proved(result), result.stopped) == ({"easy"}, reason)
     assert result.certificate.claims == ("easy",)
 
 
 @pytest.mark.thorough
-def test_a_claim_that_is_neither_selected_nor_cited_is_not_tried(tmp_path, monkeypatch) -> None:
+def test_a_claim_that_is_neither_selected_nor_cited_is_not_tried(write, monkeypatch) -> None:
     tried: set[str] = set()
     intercept(monkeypatch, lambda name, _: tried.add(name))
-    assert make_prover(tmp_path, selected=("easy",)).proved_names() == tried == {"easy"}
-    assert make_prover(tmp_path, selected=("dependent",)).proved_names() >= {"dependent", "support"}
+    assert make_prover(write, selected=("easy",)).proved_names() == tried == {"easy"}
+    assert make_prover(write, selected=("dependent",)).proved_names() >= {"dependent", "support"}
 
 
 @pytest.mark.thorough
-def test_a_selected_claim_does_not_rest_on_a_false_lemma(tmp_path: Path) -> None:
+def test_a_selected_claim_does_not_rest_on_a_false_lemma(write) -> None:
     text = CHAIN.replace("require(p in self.a)", "require(p in self.a or len(P) > 2)")
-    assert proved(prove(write_chain(tmp_path, text), properties=("dependent",))) == set()
+    assert proved(prove(str(write("chain.py", text)), properties=("dependent",))) == set()
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("bound", "is_complete"), [("2 * len(P)", True), ("0", False)])
-def test_a_lemma_without_an_encoding_fails_only_if_refuted(tmp_path, bound, is_complete) -> None:
+def test_a_lemma_without_an_encoding_fails_only_if_refuted(write, bound, is_complete) -> None:
     lemma = f"""
     @invariant(lemma=True)
     def few(self) -> bool:
         return len(self.a) * len(self.b) <= {bound} * len(P)
 """
-    result = prove(write_chain(tmp_path, CHAIN + lemma), cross_check=0)
+    result = prove(str(write("chain.py", CHAIN + lemma)), cross_check=0)
     assert (proved(result), result.complete) == (ALL, is_complete)
     assert (result.note == "not proved, and not needed: `few`") is is_complete
 
 
 @pytest.mark.thorough
-def test_an_undecided_step_is_named(tmp_path: Path, monkeypatch) -> None:
+def test_an_undecided_step_is_named(write, monkeypatch) -> None:
     intercept(monkeypatch, needs_effort("support", inf))
-    message = prove(write_chain(tmp_path), cross_check=0).proof("support").solver_message
+    message = prove(str(write("chain.py", CHAIN)), cross_check=0).proof("support").solver_message
     assert message.startswith("the solver could not decide whether `first` preserves it")
