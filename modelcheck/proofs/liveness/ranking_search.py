@@ -41,11 +41,14 @@ _ATTEMPTS: Final = ({"rlimit": 60_000},)
 
 _Names: TypeAlias = tuple[str, ...]
 _OpenSteps: TypeAlias = dict[Transition, _Names]
-"""For each step, the measures of the ranking that it may move.  Questions assume it keeps them."""
+"""For each open step, the measures that questions about it assume it keeps.
+
+These are the measures of the ranking so far, apart from those that it is proved to keep anyway.
+"""
 
 
 class RankingSearch:
-    """One search.  `run` uses up the steps and measures, so call it only once.
+    """Finds the hints for a rule.
 
     `rule` must have an encoding of its own.  The search declares numbered symbols in it, and a
     recheck, which skips the search, must number those of the proof in the same way.  `safety` is
@@ -54,41 +57,9 @@ class RankingSearch:
     """
 
     def __init__(self, rule: Rule, safety: VerificationConditions, deadline: Deadline) -> None:
-        """Start with every step and measure."""
-        self._rule, self._deadline = rule, deadline
-        self._refuter = NativeRefuter(safety.lemmas, deadline)
-        self._given = (
-            *safety.sort_axioms,
-            safety.domain,
-            *safety.assumptions.values(),
-            limit_axiom(rule.system),
-        )
-        measures = rule.measures
-        histories = tuple(f"{history.path}." for history in rule.original.histories)
-        # The protocol's own sets and flags make the best explanations.  So flags precede numbers,
-        # and the fields of histories, which only record events for the claims, come last.
-        costs = {
-            name: (measure.field.startswith(histories), measure.is_number)
-            for name, measure in measures.items()
-            if isinstance(measure, PointwiseMeasure)
-        }
-        pointwise = sorted(costs, key=lambda name: costs[name])
-        others = [name for name in measures if name not in costs]
-        self._tiers = pointwise, others
-        """The names of the unused measures.  The `others`, of queues and multisets, have harder
-        formulas, so a round tries them only if it finds nothing else."""
-
-        def relate(name: str, step: Transition) -> Movement:
-            return measures[name].relate(rule.system, step)
-
-        self._stutters = {
-            step: rule.is_unchanged(step.after.fields) for step in rule.system.transitions
-        }
-        self._open: _OpenSteps = dict.fromkeys(self._stutters, ())
-        # A round repeats the questions about each step that the last measure did not affect.
-        self._relate = cache(relate)
-        self._has_ended = cache(self._prove_ended)
-        self._is_monotone = cache(self._prove_monotone)
+        """Encode what every question needs.  Nothing is solved yet."""
+        self._rule = rule
+        self._prover = _StepProver(rule, safety, deadline)
 
     def run(self, claims: _Names, lemmas: _Names) -> LivenessHints:
         """Return a ranking, which lacks the steps that may cycle.  It may rest on `lemmas`.
@@ -98,21 +69,52 @@ class RankingSearch:
 
         Raises: `CancelledError`.
         """
-        ranking: list[str] = []
-        while self._open and (entry := self._next_entry(lemmas)):
-            ranking.append(entry)
+        ranking = _GreedyRanking(self._rule, self._prover).complete(lemmas)
         fair = {action.name for action in self._rule.original.actions if action.fair}
         # If an action always changes the state, `enabledness` can encode it by its guards alone.
         never_stutter = (
             str(step.action)
-            for step, stutters in self._stutters.items()
-            if step.action in fair and self._proves(neg(stutters), step, kept=(), lemmas=())
+            for step in self._rule.system.transitions
+            if step.action in fair and self._prover.never_stutters(step)
         )
-        return LivenessHints(claims, tuple(ranking), tuple(never_stutter))
+        return LivenessHints(claims, ranking, tuple(never_stutter))
+
+
+def _candidate_tiers(rule: Rule) -> list[list[str]]:
+    """Return the names of all measures, in groups that each round tries in turn."""
+    measures = rule.measures
+    histories = tuple(f"{history.path}." for history in rule.original.histories)
+    # The protocol's own sets and flags make the best explanations.  So flags precede numbers,
+    # and the fields of histories, which only record events for the claims, come last.
+    costs = {
+        name: (measure.field.startswith(histories), measure.is_number)
+        for name, measure in measures.items()
+        if isinstance(measure, PointwiseMeasure)
+    }
+    pointwise = sorted(costs, key=lambda name: costs[name])
+    # These have harder formulas, so a round tries them only if it finds nothing else.
+    queues_and_multisets = [name for name in measures if name not in costs]
+    return [pointwise, queues_and_multisets]
+
+
+class _GreedyRanking:
+    """The state of one run: the steps and measures that are not in the ranking yet."""
+
+    def __init__(self, rule: Rule, prover: _StepProver) -> None:
+        self._prover = prover
+        self._unused_measures = _candidate_tiers(rule)
+        self._open: _OpenSteps = dict.fromkeys(rule.system.transitions, ())
+
+    def complete(self, lemmas: _Names) -> _Names:
+        """Take entries until no step is open or no entry fits, and return their names."""
+        ranking: list[str] = []
+        while self._open and (entry := self._next_entry(lemmas)):
+            ranking.append(entry)
+        return tuple(ranking)
 
     def _next_entry(self, lemmas: _Names) -> str | None:
         """Do one round, and return the name of the step or measure that it takes, if any."""
-        for candidates in self._tiers:
+        for candidates in self._unused_measures:
             # An entry that needs no lemma stays valid if a lemma turns out not to be inductive.
             for assumed in ((), lemmas):
                 if entry := self._take_step(assumed) or self._take_measure(candidates, assumed):
@@ -122,7 +124,7 @@ class RankingSearch:
     def _take_step(self, lemmas: _Names) -> str | None:
         """Close the first open step that has ended, and return its name."""
         for step, kept in self._open.items():
-            if self._has_ended(step, kept, lemmas):
+            if self._prover.has_ended(step, kept, lemmas):
                 del self._open[step]
                 return step.action
         return None
@@ -136,13 +138,14 @@ class RankingSearch:
         affected: _OpenSteps = {}
         for name in candidates.copy():
             if not all(
-                self._is_monotone(name, step, kept, lemmas) for step, kept in self._open.items()
+                self._prover.is_monotone(name, step, kept, lemmas)
+                for step, kept in self._open.items()
             ):
                 continue
             moving = self._steps_that_move(name)
             if not moving:  # It is constant already, so it will never help.
                 candidates.remove(name)
-            elif any(self._has_ended(step, kept, lemmas) for step, kept in moving.items()):
+            elif any(self._prover.has_ended(step, kept, lemmas) for step, kept in moving.items()):
                 chosen, affected = name, moving
                 break
             elif chosen is None:
@@ -161,10 +164,45 @@ class RankingSearch:
         return {
             step: (*kept, measure)
             for step, kept in self._open.items()
-            if not self._proves(
-                self._relate(measure, step).shows_no_progress, step, kept, lemmas=()
-            )
+            if not self._prover.keeps(measure, step, kept)
         }
+
+
+class _StepProver:
+    """Asks z3 about single steps.  False means only that z3 found no proof.
+
+    A question assumes the invariants `lemmas`, and that the step keeps the measures `kept`.
+    """
+
+    def __init__(self, rule: Rule, safety: VerificationConditions, deadline: Deadline) -> None:
+        self._deadline = deadline
+        self._refuter = NativeRefuter(safety.lemmas, deadline)
+        self._given = (
+            *safety.sort_axioms,
+            safety.domain,
+            *safety.assumptions.values(),
+            limit_axiom(rule.system),
+        )
+        measures = rule.measures
+
+        def relate(name: str, step: Transition) -> Movement:
+            return measures[name].relate(rule.system, step)
+
+        self._stutters = {
+            step: rule.is_unchanged(step.after.fields) for step in rule.system.transitions
+        }
+        # A round repeats the questions about each step that the last measure did not affect.
+        self._relate = cache(relate)
+        self.has_ended = cache(self._prove_ended)
+        self.is_monotone = cache(self._prove_monotone)
+
+    def keeps(self, measure: str, step: Transition, kept: _Names) -> bool:
+        """Return whether the step keeps `measure` too, without any lemma."""
+        return self._proves(self._relate(measure, step).shows_no_progress, step, kept, lemmas=())
+
+    def never_stutters(self, step: Transition) -> bool:
+        """Return whether the step always changes the state, without any lemma."""
+        return self._proves(neg(self._stutters[step]), step, kept=(), lemmas=())
 
     def _prove_ended(self, step: Transition, kept: _Names, lemmas: _Names) -> bool:
         return self._proves(self._stutters[step], step, kept, lemmas)
