@@ -1,9 +1,11 @@
 """Proofs of temporal claims for sorts of every size.  Start with `rule`.
 
-rule             trusted: the queries from which a temporal claim follows
+rule             trusted: the premises from which a temporal claim follows
+termination      trusted: the queries that every behaviour and every loop ends
+claim_queries    trusted: the queries that the claim has been met by then
+queries          trusted: the types that those two modules share
 conditions       trusted: what the claim demands of states and steps
 enabledness      trusted: when a fair action can change the state
-loop_iterations  trusted: the iterations after which a `while` goes on
 measures         trusted: the well-founded orders of which a ranking consists
 field_measures   trusted: the measures of each type of field
 ranking_search   untrusted: finds a ranking

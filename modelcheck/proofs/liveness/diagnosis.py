@@ -38,7 +38,9 @@ from modelcheck.proofs.first_order.values import Value
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.liveness.conditions import conditions_of
 from modelcheck.proofs.liveness.measures import Measure, PointwiseMeasure
-from modelcheck.proofs.liveness.rule import ExtendedConditions, LivenessQuery, QueryKind, Rule
+from modelcheck.proofs.liveness.queries import LivenessQuery, QueryKind
+from modelcheck.proofs.liveness.rule import ExtendedConditions, Rule
+from modelcheck.proofs.liveness.termination import RankedMeasure
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, disj_all, neg
 from modelcheck.semantics.results.proof import LivenessArgument, LivenessHints
 from modelcheck.source.quoting import quote_names
@@ -75,9 +77,9 @@ def describe_argument(extended: ExtendedConditions) -> LivenessArgument | None:
         return None
     titles = _step_titles(extended.rule)
     stages: list[_Stage] = []
-    for _, entry in extended.ranking:
-        if isinstance(entry, Measure):
-            stages.append(_Stage(entry, step_titles=[]))
+    for entry in extended.ranking:
+        if isinstance(entry, RankedMeasure):
+            stages.append(_Stage(entry.measure, step_titles=[]))
         elif stages:  # A step before the first measure never changes anything.
             stages[-1].step_titles.append(titles[entry.action])
     return LivenessArgument(

@@ -17,8 +17,8 @@ from support.fuzzing import fuzz_spec_count
 
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.limits import Deadline
+from modelcheck.proofs.liveness import termination
 from modelcheck.proofs.liveness.enabledness import ActionEncoder
-from modelcheck.proofs.liveness.rule import Rule
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -87,10 +87,10 @@ def test_a_hundred_proved_claims_that_need_fairness_hold(tmp_path: Path) -> None
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     ("owner", "safeguard", "seed"),
-    [(Rule, "_ranking_queries", 8), (ActionEncoder, "_obstacle", 16)],
+    [(termination, "ranking_queries", 8), (ActionEncoder, "_obstacle", 16)],
 )
 def test_the_comparison_notices_a_removed_safeguard(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, owner: type, safeguard: str, seed: int
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, owner: object, safeguard: str, seed: int
 ) -> None:
     monkeypatch.setattr(owner, safeguard, lambda *_: ())
     with pytest.raises(AssertionError, match="false proof"):
