@@ -52,10 +52,10 @@ BETWEEN_STEPS: Final = 0
 
 def is_running(number: int) -> ex.Expr:
     """Return the condition that the program counter has this value."""
-    return _holds(RUNNING, ex.Literal(number, ty.INT))
+    return _equals(RUNNING, ex.Literal(number, ty.INT))
 
 
-def _holds(ghost: st.FieldPlace, value: ex.Expr) -> ex.Expr:
+def _equals(ghost: st.FieldPlace, value: ex.Expr) -> ex.Expr:
     return ex.Compare(ex.Relation.EQ, st.read_variable(ghost), value)
 
 
@@ -89,17 +89,23 @@ def loop_arguments(cut: Cut) -> dict[str, ex.Expr]:
     return identifiers(local for local in cut.iteration.parameters if local.name not in assigned)
 
 
+class TrackedModule(NamedTuple):
+    """A module with ghost fields that say which loop is running."""
+
+    module: Typed
+    cuts: dict[str, list[Cut]]
+    """By action.  They keep their order, since a `return` names a loop by its position."""
+    ghosts: dict[str, int | None]
+    """The value of each ghost field between steps."""
+
+
 def track_running_loops(
     module: Typed, cuts: Mapping[str, Sequence[Cut]], exemptions: Sequence[LoopExemption]
-) -> tuple[Typed, dict[str, list[Cut]], dict[str, int | None]]:
-    """Add the ghost fields to the `module` and `cuts` that `split_loops` has returned.
-
-    Return the new module, its cuts by action, and each ghost field's value between steps.  The cuts
-    of an action keep their order, since a fragment's `return` names a loop by its position.
-    """
+) -> TrackedModule:
+    """Add the ghost fields to the `module` and `cuts` that `split_loops` has returned."""
     all_cuts = [cut for action_cuts in cuts.values() for cut in action_cuts]
-    ghost = _Ghost(all_cuts, module.claims, exemptions)
-    claims = tuple(ghost.weaken(claim) for claim in module.claims)
+    counter = _ProgramCounter(all_cuts, module.claims, exemptions)
+    claims = tuple(counter.weaken(claim) for claim in module.claims)
     # The fragments of loops are rebuilt from the cuts.  `module` lacks those that had no effect,
     # but now each has one: it moves the program counter.
     loop_fragments = {fragment.name for cut in all_cuts for fragment in cut.fragments}
@@ -109,19 +115,20 @@ def track_running_loops(
         if action.name in loop_fragments:
             continue
         action_cuts = cuts.get(action.name, ())
-        entry = ghost.track(action.function, start=None, cuts=action_cuts)
+        entry = counter.instrument(action.function, start=None, cuts=action_cuts)
         actions.append(replace(action, function=entry))
         for cut in action_cuts:
-            exit_ = cut.exit and ghost.track(cut.exit, cut, action_cuts)
-            tracked = Cut(cut.loop, ghost.track(cut.iteration, cut, action_cuts), exit_)
+            exit_ = cut.exit and counter.instrument(cut.exit, cut, action_cuts)
+            tracked = Cut(cut.loop, counter.instrument(cut.iteration, cut, action_cuts), exit_)
             tracked_cuts.setdefault(action.name, []).append(tracked)
             actions += (replace(action, function=fragment) for fragment in tracked.fragments)
-    idle = ghost.idle_values()
+    idle = counter.idle_values()
     initialisers = (_assign(place, value) for place, value in idle.items())
     init = replace(module.init, body=(*initialisers, *module.init.body))
     fields = *module.fields, *(Field(place.name, place.type) for place in idle)
     result = replace(module, fields=fields, init=init, actions=tuple(actions), claims=claims)
-    return Typed(result), tracked_cuts, {place.name: value for place, value in idle.items()}
+    ghosts = {place.name: value for place, value in idle.items()}
+    return TrackedModule(Typed(result), tracked_cuts, ghosts)
 
 
 def _assign(ghost: st.FieldPlace, value: int | None) -> st.Assign:
@@ -149,34 +156,58 @@ def _matches(exemption: LoopExemption, claim: Claim, cut: Cut) -> Iterator[_Matc
             yield _Match(ghost, argument, parameters[parameter])
 
 
-class _Ghost:
-    """The ghost fields of one module.  No method changes what the constructor has decided."""
+class _Location(NamedTuple):
+    """A value of the program counter: the head of one loop, or the point between two steps."""
+
+    number: int
+    saved: dict[st.FieldPlace, ex.Expr]
+    """The ghost fields that are in use here, and the loop's argument that each holds."""
+
+    def guards(self) -> Iterator[ex.Expr]:
+        """Yield the conditions that the run is here, with the arguments that were saved."""
+        yield is_running(self.number)
+        for ghost, argument in self.saved.items():
+            yield _equals(ghost, argument)
+
+    def jump_to(self, target: _Location) -> Iterator[st.Assign]:
+        """Yield the assignments to ghost fields that move the run from here to `target`."""
+        # Clear first: a loop that repeats saves into the same fields again.
+        for ghost in self.saved:
+            yield _assign(ghost, None)
+        for ghost, argument in target.saved.items():
+            yield st.Assign(ghost, argument)
+        yield _assign(RUNNING, target.number)
+
+
+class _ProgramCounter:
+    """Adds the ghost fields to actions and claims.  It does not change after construction."""
 
     def __init__(
         self, cuts: Sequence[Cut], claims: Sequence[Claim], exemptions: Sequence[LoopExemption]
     ) -> None:
         """Exemptions may come from a certificate, so names that do not exist are ignored."""
         by_name = {cut.iteration.name: cut for cut in cuts}
-        self._numbers = {name: number for number, name in enumerate(by_name, BETWEEN_STEPS + 1)}
-        """The value of `RUNNING` at each loop, by a name such as `receive.loop1`."""
-        values = BETWEEN_STEPS, *self._numbers.values()
-        self._saved = {number: dict[st.FieldPlace, ex.Expr]() for number in values}
-        """For each value of `RUNNING`, the ghost fields in use and the argument that each holds."""
+        self._between_steps = _Location(BETWEEN_STEPS, saved={})
+        self._loops = {
+            name: _Location(number, saved={})
+            for number, name in enumerate(by_name, BETWEEN_STEPS + 1)
+        }
+        """The head of each loop, by a name such as `receive.loop1`."""
         self._exempt_if: dict[str, list[ex.Expr]] = {}
         """By the name of an invariant, the test of each exemption.  All fail between steps."""
         invariants = (claim for claim in claims if claim.kind.is_state_invariant)
         for claim, exemption in product(invariants, exemptions):
             if exemption.claim == claim.name and exemption.loop in by_name:
-                number = self._numbers[exemption.loop]
-                test = is_running(number)
+                loop = self._loops[exemption.loop]
+                test = is_running(loop.number)
                 for match in _matches(exemption, claim, by_name[exemption.loop]):
-                    self._saved[number][match.ghost] = match.argument
-                    test = ex.And((test, _holds(match.ghost, match.parameter)))
+                    loop.saved[match.ghost] = match.argument
+                    test = ex.And((test, _equals(match.ghost, match.parameter)))
                 self._exempt_if.setdefault(claim.name, []).append(test)
 
     def idle_values(self) -> dict[st.FieldPlace, int | None]:
         """Return every ghost field with its value between steps."""
-        arguments = {place: None for saved in self._saved.values() for place in saved}
+        arguments = {place: None for loop in self._loops.values() for place in loop.saved}
         return {RUNNING: BETWEEN_STEPS, **arguments}
 
     def weaken(self, claim: Claim) -> Claim:
@@ -186,30 +217,31 @@ class _Ghost:
             body = st.If(is_exempt, (st.Return(ex.Literal(True, ty.BOOL)),), ()), *body
         return replace(claim, function=replace(claim.function, body=body))
 
-    def track(self, function: st.Function, start: Cut | None, cuts: Sequence[Cut]) -> st.Function:
-        """Return `function`, guarded by the ghost, and updating the ghost before each `return`.
+    def instrument(
+        self, function: st.Function, start: Cut | None, cuts: Sequence[Cut]
+    ) -> st.Function:
+        """Return `function`, with guards on the ghost fields, and updates before each `return`.
 
-        It starts at the loop `start`, or with `None` at the top of its action.  `cuts` are those
-        of that action.  An action without any only gets the guard that no loop is running.
+        `start` is the loop at which the function begins, or `None` if it begins its action.  `cuts`
+        are that action's split loops.  If it has none, it only gets the guard that no loop runs.
         """
-        number = self._numbers[start.iteration.name] if start else BETWEEN_STEPS
+        here = self._head_of(start) if start else self._between_steps
 
         def with_ghost_updates(statement: st.Stmt) -> Iterator[st.Stmt]:
             if cuts and isinstance(statement, st.Return):
                 jump = jump_of(statement)
-                target = self._numbers[cuts[jump.index].iteration.name] if jump else BETWEEN_STEPS
-                # Clear first: a loop that repeats saves into the same fields again.
-                yield from (_assign(place, None) for place in self._saved[number])
-                yield from (st.Assign(place, value) for place, value in self._saved[target].items())
-                yield _assign(RUNNING, target)
+                target = self._head_of(cuts[jump.index]) if jump else self._between_steps
+                yield from here.jump_to(target)
             yield statement
 
-        are_saved = (_holds(place, value) for place, value in self._saved[number].items())
         # `ProofForm.is_added_guard` tells these from the spec's own by their reading a ghost.
-        guards = (st.Require(test, span=function.span) for test in (is_running(number), *are_saved))
+        guards = (st.Require(test, span=function.span) for test in here.guards())
         body = *guards, *expand_statements(function.body, with_ghost_updates)
         # A fragment may now read a local only in order to save it, which makes that a parameter.
         known = {parameter.name for parameter in function.parameters}
         live = live_locals(body) if start else {}
         added = (st.Parameter(name, type_) for name, type_ in live.items() if name not in known)
         return replace(function, parameters=(*function.parameters, *added), body=body)
+
+    def _head_of(self, cut: Cut) -> _Location:
+        return self._loops[cut.iteration.name]
