@@ -28,8 +28,8 @@ proof of the library.  Tests: `tests/unit/proofs/test_hypothesis_selection.py`.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import chain, product, takewhile
-from typing import Final, TypeAlias
+from itertools import chain, takewhile
+from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.limits import Deadline, always_false
 from modelcheck.proofs.first_order.case_splitting import name_closed_quantifiers, split_cases
@@ -44,8 +44,6 @@ Hypotheses: TypeAlias = Mapping[str, NnfFormula]
 
 That form only serves to select among them.  z3 gets the formulas that the refuter was made with.
 """
-_Attempt: TypeAlias = tuple[Sequence[str], Options]
-"""One call of z3: the names of the hypotheses to assume, and the options."""
 
 DOMAIN: Final = "the types of the fields"
 """The name of the type invariant, which every selection of hypotheses keeps."""
@@ -71,7 +69,7 @@ _SHALLOW: Final[Options] = {
     "qi.lazy_threshold": 4.0,
 }
 """Stops E-matching after a few generations of new terms, which cuts matching loops."""
-_MATCH_ALL: Final[Options] = {**_SHALLOW, "rlimit": 1_200_000, "mbqi": False, "relevancy": 0}
+_E_MATCHING_ONLY: Final[Options] = {**_SHALLOW, "rlimit": 1_200_000, "mbqi": False, "relevancy": 0}
 """E-matching alone, on every term: a lemma's trigger may be in a disjunct that z3 would ignore."""
 _ONE_STATE: Final[Sequence[Options]] = (
     {"rlimit": 400_000, "qi.eager_threshold": 2.0, "qi.lazy_threshold": 2.0},
@@ -80,8 +78,15 @@ _ONE_STATE: Final[Sequence[Options]] = (
 """For deriving a claim from lemmas in one state, where merged quantifiers do harm."""
 _MAX_CASES: Final = 64
 """The most cases into which a failure is split; each gets its own series of attempts."""
-_MAX_SUBSETS: Final = 6
+_MAX_SINGLE_LEMMAS: Final = 6
 """How many forall-exists lemmas are tried one at a time."""
+
+
+class _Attempt(NamedTuple):
+    """One call of z3."""
+
+    hypotheses: Sequence[str]
+    options: Options
 
 
 class NativeRefuter:
@@ -113,7 +118,9 @@ class NativeRefuter:
         `find_model` is the caller's own search for a model of the query.  It is called after each
         undecided attempt, so it should cache its result.  If that is true, the attempts end.
         """
-        return self._first_core(formulas, product([[*names]], attempts), find_model)
+        hypotheses = list(names)
+        plan = (_Attempt(hypotheses, options) for options in attempts)
+        return self._first_core(formulas, plan, find_model)
 
     def unsat_core_by_width(
         self, formulas: Sequence[Formula], hypotheses: Hypotheses, *, is_brief: bool = False
@@ -124,7 +131,7 @@ class NativeRefuter:
         """
         attempts = _ONE_STATE[:1] if is_brief else _ONE_STATE
         subsets = _subsets_by_width(hypotheses, {DOMAIN})
-        plan = ((subset, options) for options in attempts for subset in subsets)
+        plan = (_Attempt(subset, options) for options in attempts for subset in subsets)
         return self._first_core(formulas, plan)
 
     def unsat_core_by_cases(
@@ -144,12 +151,14 @@ class NativeRefuter:
         # Otherwise z3 would make a new witness for such a quantifier in each instance of the goal.
         failure, definitions = name_closed_quantifiers(failure)
         premises = (*premises, *definitions)
-        if (core := self.unsat_core((*premises, failure), hypotheses, [_MATCH_ALL])) is not None:
+        if (
+            core := self.unsat_core((*premises, failure), hypotheses, [_E_MATCHING_ONLY])
+        ) is not None:
             return core
         cases = split_cases(failure, _MAX_CASES)
         # A single case is the whole query, on which `ATTEMPTS` have already failed.
         attempts = _RESTARTS if len(cases) == 1 else (*ATTEMPTS, *_RESTARTS)
-        with_all = [([*hypotheses], options) for options in attempts]
+        with_all = [_Attempt([*hypotheses], options) for options in attempts]
         union = frozenset[str]()
         for case in cases:
             last_resort = takewhile(lambda _: not find_model(), with_all)
@@ -165,8 +174,11 @@ class NativeRefuter:
 
         The model may have wrong sizes of sets, so this is only a hint that the query has no proof.
         """
-        used = [name for name in names if name in self._guarded]
-        return isinstance(self._check(formulas, used, ATTEMPTS[0]), Sat)
+        return isinstance(self._check(formulas, self._assumable(names), ATTEMPTS[0]), Sat)
+
+    def _assumable(self, names: Iterable[str]) -> list[str]:
+        """Leave out the hypotheses that the constructor did not get, or that are just `True`."""
+        return [name for name in names if name in self._guarded]
 
     def _check(
         self, formulas: Sequence[Formula], names: Sequence[str], options: Options
@@ -189,11 +201,11 @@ class NativeRefuter:
     ) -> frozenset[str] | None:
         """Make the attempts in turn, except those whose hypotheses are known to be too weak."""
         satisfiable: list[set[str]] = []  # A model of one of these satisfies its subsets too.
-        for names, options in plan:
-            used = [name for name in names if name in self._guarded]
+        for attempt in plan:
+            used = self._assumable(attempt.hypotheses)
             if any(weak.issuperset(used) for weak in satisfiable):
                 continue
-            answer = self._check(formulas, used, options)
+            answer = self._check(formulas, used, attempt.options)
             if isinstance(answer, frozenset):
                 return answer
             if isinstance(answer, Sat) or find_model():
@@ -203,18 +215,19 @@ class NativeRefuter:
 
 def _select_hypotheses(hypotheses: Hypotheses, kept: Collection[str]) -> Iterator[_Attempt]:
     """Yield attempts with subsets of `hypotheses` that include `kept`, the likeliest first."""
-    yield [name for name in hypotheses if name in kept], {**_SHALLOW, "rlimit": 100_000}
+    only_kept = [name for name in hypotheses if name in kept]
+    yield _Attempt(only_kept, {**_SHALLOW, "rlimit": 100_000})
     alternating = [
-        name for name, nnf in hypotheses.items() if name not in kept and _alternates(nnf)
+        name for name, nnf in hypotheses.items() if name not in kept and _is_forall_exists(nnf)
     ]
-    singles = ([name] for name in alternating[:_MAX_SUBSETS])
+    singles = ([name] for name in alternating[:_MAX_SINGLE_LEMMAS])
     # Admit none of the forall-exists lemmas, then all, then one at a time.
     for seed, admitted in enumerate(((), alternating, *singles), start=1):
         subset = [name for name in hypotheses if name not in alternating or name in admitted]
         relevancy = 2 if seed % 2 else 0  # z3's relevancy filter is on and off in turn.
-        yield subset, {**_SHALLOW, "random_seed": seed, "relevancy": relevancy}
+        yield _Attempt(subset, {**_SHALLOW, "random_seed": seed, "relevancy": relevancy})
     for subset in _subsets_by_width(hypotheses, kept):
-        yield subset, ATTEMPTS[0]
+        yield _Attempt(subset, ATTEMPTS[0])
 
 
 def _subsets_by_width(hypotheses: Hypotheses, kept: Collection[str]) -> list[list[str]]:
@@ -231,11 +244,11 @@ def _width(node: NnfFormula) -> int:
     return max(map(_width, node.operands)) if isinstance(node, Junction) else 0
 
 
-def _alternates(node: NnfFormula, *, in_universal: bool = False) -> bool:
+def _is_forall_exists(node: NnfFormula, *, in_universal: bool = False) -> bool:
     """Return whether an existential quantifier is in the scope of a universal one."""
     if isinstance(node, Quantified):
         if in_universal and not node.is_universal:
             return True
-        return _alternates(node.body, in_universal=node.is_universal)
+        return _is_forall_exists(node.body, in_universal=node.is_universal)
     operands = node.operands if isinstance(node, Junction) else ()
-    return any(_alternates(operand, in_universal=in_universal) for operand in operands)
+    return any(_is_forall_exists(operand, in_universal=in_universal) for operand in operands)
