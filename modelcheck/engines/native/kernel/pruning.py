@@ -30,6 +30,7 @@ with that of the Python engine.
 from __future__ import annotations
 
 from enum import IntEnum, auto
+from typing import NamedTuple
 
 from modelcheck.engines.native.abi.kernel_structs import (
     ACTION_ID_BITS,
@@ -40,7 +41,7 @@ from modelcheck.engines.native.abi.kernel_structs import (
 from modelcheck.engines.native.kernel import hash_table
 from modelcheck.engines.native.kernel.entry_points import action_bit, module_for_spec
 from modelcheck.engines.native.llvm.binding import LLVMObject
-from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
+from modelcheck.engines.native.llvm.dsl import U64, Array, Bool, FunctionBuilder, define_function
 
 
 class PruningField(IntEnum):
@@ -65,7 +66,16 @@ class PruningField(IntEnum):
     """The worklist of unflagged states.  Each state is pushed at most once."""
 
 
-def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables of `prune`.
+class _Configuration(NamedTuple):
+    """The arguments of `pruning_module`, which are constants in the emitted code."""
+
+    words: int
+    id_format: StateIdFormat
+    max_successors: int
+    has_canonical: bool
+
+
+def pruning_module(
     words: int, id_format: StateIdFormat, max_successors: int, *, has_canonical: bool
 ) -> LLVMObject:
     """Return a module with `prune(search, context, final, start, until)`, for a range of state ids.
@@ -83,107 +93,138 @@ def pruning_module(  # noqa: PLR0915  # Its inner functions share the variables 
     # candidates, so change the two together.
     module = module_for_spec("pruning", has_canonical=has_canonical, has_judge_step=False)
     hash_table.define_find(module, words, id_format)
+    config = _Configuration(words, id_format, max_successors, has_canonical)
 
     def emit_body(
         code: FunctionBuilder, search: Array, context: Array, final: U64, start: U64, until: U64
     ) -> None:
-        finder = hash_table.Finder(code, words, search)
-        candidates = _Candidates(code, search, context, id_format)
-        # A mask of actions.  It only shrinks during the search, so a step that was idle when its
-        # state was flagged may not be so now.  An action beyond the mask has the `action_bit` 0.
-        always_enabled = search[SearchField.ALWAYS_ENABLED]
-        successors = context.load_array(PruningField.SUCCESSORS)
-        actions = context.load_array(PruningField.ACTIONS, ACTION_ID_BITS)
-        # `cursor` is the state being visited, and `is_removed` is 1 once it fails the definition.
-        cursor, step_count, is_removed = code.variable(until), code.variable(0), code.variable(0)
-
-        def check_step(state: Array, position: U64) -> None:
-            """Set `is_removed` if the step makes progress or leads to a non-candidate."""
-            after = successors.offset(position * words)
-            bit = action_bit(code, actions[position])
-            # Compare before canonicalising: a step to a symmetric state is not a self-loop.
-            difference = hash_table.states_differ(code, words, after, state)
-            is_self_loop = difference.equals(0) & final.differs(0)
-            is_idle = (always_enabled & bit).differs(0) | is_self_loop
-            if has_canonical:
-                code.call("canonical", after)
-            target = finder.find(after)
-            is_removed.set(1)
-            with (
-                code.when(is_idle & target.differs(hash_table.NOT_FOUND)),
-                code.when(candidates.flags[target].differs(0)),
-            ):
-                is_removed.set(0)
-                candidates.add_edge(cursor.get(), target)
-
-        def try_first_step() -> None:
-            """Remove the candidate if its first step leaves the set, which is the usual case.
-
-            This only saves time: `try_all_steps` would remove it for the same step.
-            """
-            with code.when(candidates.flags[cursor.get()].differs(0)):
-                first = _first_successor(
-                    code, finder, cursor.get(), context, words, has_canonical=has_canonical
-                )
-                with (
-                    code.when(first.differs(hash_table.NOT_FOUND)),
-                    code.when(candidates.flags[first].equals(0)),
-                ):
-                    step_count.set(step_count.get() + 1)
-                    candidates.remove_with_ancestors(cursor.get())
-
-        def try_all_steps() -> None:
-            """Test a remaining candidate against the whole definition."""
-            with code.when(candidates.flags[cursor.get()].differs(0)):
-                state = finder.store.offset(cursor.get() * words)
-                count = code.call("expand", state, successors, actions, code.u64(max_successors))
-                # Remove a state that has no successor, or whose expansion fails.  The comparison is
-                # unsigned, so it covers both zero and the negative error codes.
-                is_removed.set(((count - 1) >= max_successors).as_u64())
-                position = code.variable(0)
-                with code.loop() as steps:
-                    steps.break_if((position.get() >= count) | is_removed.get().differs(0))
-                    check_step(state, position.get())
-                    position.set(position.get() + 1)
-                step_count.set(step_count.get() + code.select(count > max_successors, 0, count))
-                # A final state is no deadlock.
-                with code.when(is_removed.get().equals(0)):
-                    is_removed.set((code.call("judge", state) & final).differs(0).as_u64())
-                with code.when(is_removed.get().differs(0)):
-                    candidates.remove_with_ancestors(cursor.get())
-
-        with code.loop() as states:
-            states.break_if(cursor.get() <= start)
-            cursor.set(cursor.get() - 1)
-            try_first_step()
-            try_all_steps()
-        code.ret(step_count.get())
+        code.ret(_PruningLoop(code, config, search, context, final, until).emit(start))
 
     # The parameters are two arrays of 64-bit words, and three integers.
     define_function(module, "prune", (64, 64, 0, 0, 0), emit_body, is_public=True)
     return module
 
 
-def _first_successor(
-    code: FunctionBuilder,
-    finder: hash_table.Finder,
-    source: U64,
-    context: Array,
-    words: int,
-    *,
-    has_canonical: bool,
-) -> U64:
-    """Emit the id of a state's first successor, or `NOT_FOUND`, without generating the others."""
-    out = context.load_array(PruningField.SUCCESSORS)
-    actions = context.load_array(PruningField.ACTIONS, ACTION_ID_BITS)
-    target = code.variable(hash_table.NOT_FOUND)
-    count = code.call("expand", finder.store.offset(source * words), out, actions, code.u64(1))
-    # `expand` fills the buffer before it reports that it is full.
-    with code.when(count.equals(1) | count.equals(BUFFER_FULL)):
-        if has_canonical:
-            code.call("canonical", out)
-        target.set(finder.find(out))
-    return target.get()
+class _PruningLoop:
+    """Emits the body of `prune`.  The constructor emits the loads that precede the loop."""
+
+    def __init__(
+        self,
+        code: FunctionBuilder,
+        config: _Configuration,
+        search: Array,
+        context: Array,
+        final_mask: U64,
+        until: U64,
+    ) -> None:
+        self._code = code
+        self._config = config
+        self._context = context
+        self._final_mask = final_mask
+        self._finder = hash_table.Finder(code, config.words, search)
+        self._candidates = _Candidates(code, search, context, config.id_format)
+        # A mask of actions.  It only shrinks during the search, so a step that was idle when its
+        # state was flagged may not be so now.  An action beyond the mask has the `action_bit` 0.
+        self._always_enabled = search[SearchField.ALWAYS_ENABLED]
+        self._successors = context.load_array(PruningField.SUCCESSORS)
+        self._actions = context.load_array(PruningField.ACTIONS, ACTION_ID_BITS)
+
+        # The variables of the emitted function.
+        self._state_id = code.variable(until)
+        """The state that is being visited."""
+        self._step_count = code.variable(0)
+        self._is_refuted = code.variable(0)
+        """1 if that state is known to be no hidden deadlock.  `_check_all_steps` resets it."""
+
+    def emit(self, start: U64) -> U64:
+        """Emit the visits from `until - 1` down to `start`; return the number of their steps."""
+        code, state_id = self._code, self._state_id
+        with code.loop() as states:
+            states.break_if(state_id.get() <= start)
+            state_id.set(state_id.get() - 1)
+            with code.when(self._candidates.contains(state_id.get())):
+                self._check_first_step()
+            with code.when(self._candidates.contains(state_id.get())):
+                self._check_all_steps()
+        return self._step_count.get()
+
+    def _check_first_step(self) -> None:
+        """Remove the candidate if its first step leaves the set, which is the usual case.
+
+        This only saves time: `_check_all_steps` would remove it for the same step.
+        """
+        target = self._first_successor(self._state_id.get())
+        with (
+            self._code.when(target.differs(hash_table.NOT_FOUND)),
+            self._code.when(self._candidates.excludes(target)),
+        ):
+            self._step_count.set(self._step_count.get() + 1)
+            self._candidates.remove_with_ancestors(self._state_id.get())
+
+    def _first_successor(self, source: U64) -> U64:
+        """Emit the id of a state's first successor, or `NOT_FOUND`, without generating the rest."""
+        code = self._code
+        out = self._context.load_array(PruningField.SUCCESSORS)
+        actions = self._context.load_array(PruningField.ACTIONS, ACTION_ID_BITS)
+        target = code.variable(hash_table.NOT_FOUND)
+        count = code.call("expand", self._stored_state(source), out, actions, code.u64(1))
+        # `expand` fills the buffer before it reports that it is full.
+        with code.when(count.equals(1) | count.equals(BUFFER_FULL)):
+            target.set(self._canonicalise_and_find(out))
+        return target.get()
+
+    def _check_all_steps(self) -> None:
+        """Remove the candidate unless it meets the whole definition, given the present flags."""
+        code, is_refuted = self._code, self._is_refuted
+        capacity = self._config.max_successors
+        state = self._stored_state(self._state_id.get())
+        count = code.call("expand", state, self._successors, self._actions, code.u64(capacity))
+
+        # 1. It must have a successor, and its expansion must succeed.  The comparison is unsigned,
+        # so it covers both zero and the negative error codes.
+        is_refuted.set(((count - 1) >= capacity).as_u64())
+
+        # 2. Each step must be idle, and lead to a candidate.
+        position = code.variable(0)
+        with code.loop() as steps:
+            steps.break_if((position.get() >= count) | is_refuted.get().differs(0))
+            self._check_step(state, position.get())
+            position.set(position.get() + 1)
+        self._step_count.set(self._step_count.get() + code.select(count > capacity, 0, count))
+
+        # 3. It must not be final.
+        with code.when(is_refuted.get().equals(0)):
+            is_refuted.set((code.call("judge", state) & self._final_mask).differs(0).as_u64())
+
+        with code.when(is_refuted.get().differs(0)):
+            self._candidates.remove_with_ancestors(self._state_id.get())
+
+    def _check_step(self, state: Array, position: U64) -> None:
+        """Record the edge of an idle step to a candidate; for any other step, set `_is_refuted`."""
+        code, words = self._code, self._config.words
+        successor = self._successors.offset(position * words)
+        bit = action_bit(code, self._actions[position])
+        # Compare before canonicalising: a step to a symmetric state is not a self-loop.
+        difference = hash_table.states_differ(code, words, successor, state)
+        is_idle_self_loop = difference.equals(0) & self._final_mask.differs(0)
+        is_idle = (self._always_enabled & bit).differs(0) | is_idle_self_loop
+        target = self._canonicalise_and_find(successor)
+        self._is_refuted.set(1)
+        with (
+            code.when(is_idle & target.differs(hash_table.NOT_FOUND)),
+            code.when(self._candidates.contains(target)),
+        ):
+            self._is_refuted.set(0)
+            self._candidates.add_edge(self._state_id.get(), target)
+
+    def _stored_state(self, state_id: U64) -> Array:
+        return self._finder.store.offset(state_id * self._config.words)
+
+    def _canonicalise_and_find(self, state: Array) -> U64:
+        """Overwrite `state` with its representative, and emit the id of that, or `NOT_FOUND`."""
+        if self._config.has_canonical:
+            self._code.call("canonical", state)
+        return self._finder.find(state)
 
 
 class _Candidates:
@@ -193,12 +234,18 @@ class _Candidates:
         self, code: FunctionBuilder, search: Array, context: Array, id_format: StateIdFormat
     ) -> None:
         self._code, self._context = code, context
-        self.flags = search.load_array(SearchField.DEADLOCK_CANDIDATES, 8)
+        self._flags = search.load_array(SearchField.DEADLOCK_CANDIDATES, 8)
         """One byte for each state, which is not zero while the state is a candidate."""
         self._first_edges = context.load_array(PruningField.FIRST_EDGES)
         self._next_edges = context.load_array(PruningField.NEXT_EDGES)
         self._sources = context.load_array(PruningField.SOURCES, id_format.bits)
         self._stack = context.load_array(PruningField.STACK, id_format.bits)
+
+    def contains(self, state_id: U64) -> Bool:
+        return self._flags[state_id].differs(0)
+
+    def excludes(self, state_id: U64) -> Bool:
+        return self._flags[state_id].equals(0)
 
     def add_edge(self, source: U64, target: U64) -> None:
         """Prepend an edge to the list of its target.  A self-loop can remove nothing."""
@@ -213,8 +260,8 @@ class _Candidates:
         height, edge = code.variable(0), code.variable(0)
 
         def remove(state_id: U64) -> None:
-            with code.when(self.flags[state_id].differs(0)):
-                self.flags[state_id], self._stack[height.get()] = 0, state_id
+            with code.when(self.contains(state_id)):
+                self._flags[state_id], self._stack[height.get()] = 0, state_id
                 height.set(height.get() + 1)
 
         remove(first)
