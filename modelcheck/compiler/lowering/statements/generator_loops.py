@@ -51,26 +51,40 @@ def consume(statement: ast.stmt, call: ast.Call, scope: Scope) -> list[ast.stmt]
     `call` is the very node in `statement` that calls the generator.  The caller lowers the result
     in place of `statement`.
     """
-
-    def run(consumer: ast.expr) -> ast.stmt:
-        """Build the call of the generator with this consumer."""
-        keywords = [*call.keywords, ast.keyword(CONSUMER, consumer)]
-        return located(ast.Expr(ast.Call(call.func, call.args, keywords)), call)
-
     match statement:
         # A loop with an `else` is not rewritten.
         case ast.For(target, source, body, []) if source is call:
             consumer = LoopBody(target, body)  # pyrefly: ignore[bad-argument-count]  # `_fields`
-            return [run(consumer)] if _can_move_body(statement, scope) else None
+            return (
+                [_call_with_consumer(call, consumer)] if _can_move_body(statement, scope) else None
+            )
         # On the spec, a component or `super()`, `extend` would be the user's own method.
         case ast.Expr(ast.Call(ast.Attribute(owner, name), [source], [])) if (
             source is call and not scope.is_helper_receiver(owner)
         ):
             method = _ITEM_METHODS.get((type(dispatch.lower_expr(owner, scope).type), name))
             # `owner` is still evaluated only once: a bound method's receiver becomes an argument.
-            return [run(ast.Attribute(owner, method, ast.Load()))] if method else None
+            return (
+                [_call_with_consumer(call, ast.Attribute(owner, method, ast.Load()))]
+                if method
+                else None
+            )
         case _:
-            pass
+            return _collect_into_list(statement, call, scope)
+
+
+def _call_with_consumer(call: ast.Call, consumer: ast.expr) -> ast.stmt:
+    keywords = [*call.keywords, ast.keyword(CONSUMER, consumer)]
+    return located(ast.Expr(ast.Call(call.func, call.args, keywords)), call)
+
+
+def _collect_into_list(statement: ast.stmt, call: ast.Call, scope: Scope) -> list[ast.stmt] | None:
+    """Rewrite a statement that passes the generator to one of the `_COLLECTORS`.
+
+    `use(sorted(node.run()))` takes two calls of `consume`.  The first hoists the collector into
+    `temporary = sorted(node.run())`.  Lowering that raises `GeneratorCall` again, and the second
+    call has the generator fill a list, which `sorted` then receives.
+    """
     outer_calls = (node for node in of_type(walk(statement), ast.Call) if node.args == [call])
     collector = next(outer_calls, None)
     if (
@@ -80,12 +94,11 @@ def consume(statement: ast.stmt, call: ast.Call, scope: Scope) -> list[ast.stmt]
     ):
         return None
     if not (isinstance(statement, ast.Assign) and statement.value is collector):
-        # This gives `temporary = sorted(...)`, for which the caller comes back here.
         return hoisting.hoist(statement, collector, scope)
     start, items = hoisting.new_list(call, scope)
     return [
         start,
-        run(ast.Attribute(items, "append", ast.Load())),
+        _call_with_consumer(call, ast.Attribute(items, "append", ast.Load())),
         located(ast.Assign(statement.targets, ast.Call(collector.func, [items], [])), statement),
     ]
 
