@@ -31,7 +31,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
-from functools import partial
 from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders
@@ -71,27 +70,13 @@ def _is_object_type(type_: ty.Type) -> bool:
     return bool(members) and all(map(ty.is_mutable, members))
 
 
-class _Stores(NamedTuple):
-    """What one round finds to be stored in the slots."""
+class _RoundResult(NamedTuple):
+    """A rewritten module, and what it stores in the slots."""
 
-    paths: dict[Slot, set[AccessPath]]
-    owners: set[Slot]
-    """The slots that get an object without a path."""
-
-    def record(
-        self, slot: Slot, place: st.Place | None, owned: dict[str, st.Place]
-    ) -> AccessPath | None:
-        """Record that `slot` gets the object at `place`, and return its path if it has one.
-
-        A place without a path is added to `owned`, so that later slots can refer to this one.
-        """
-        if place is not None:
-            if (path := _path_of(place, owned)) is not None:
-                self.paths.setdefault(slot, set()).add(path)
-                return path
-            owned[slot.name] = place
-        self.owners.add(slot)
-        return None
+    module: Typed
+    stored_paths: dict[Slot, set[AccessPath]]
+    owning_slots: set[Slot]
+    """The slots that get an object without a path, and so must hold the object itself."""
 
 
 def with_references(module: Typed) -> tuple[Typed, KeyedFrames] | None:
@@ -100,59 +85,65 @@ def with_references(module: Typed) -> tuple[Typed, KeyedFrames] | None:
     The result has a `_sharing_mark` for each place that it saves.  The caller must run the alias
     analysis on it, then `without_marks`, and then `validity_checks.with_presumptions`.
     """
-    return _Rewriter(module).run()
-
-
-class _Rewriter:
-    """The fixpoint iteration.  Each round rewrites the original module afresh."""
-
-    def __init__(self, module: Typed) -> None:
-        self._original = module
-        self._candidates = {
-            Slot(frame.name, name): type_
-            for field in module.fields
-            for frame in frame_types(field.type)
-            for name, type_ in frame.fields
-            if _is_object_type(type_)
-        }
-        """The original type of each slot that may get references."""
-        self._keyed = KeyedFrames(paths={}, places={}, records={})
-        """Its `paths` are what this round's loads assume, and are replaced between rounds.
-
-        The rest only grows, in `_declare_path`, so a path has the same type in every round.
-        """
-
-    def run(self) -> tuple[Typed, KeyedFrames] | None:
-        """Iterate until the stores produce the paths that the loads have assumed.
-
-        Nothing relies on convergence: without a fixpoint, the result is `None`.
-        """
-        for _ in range(_MAX_ROUNDS if self._candidates else 0):
-            keyed, stores = self._keyed, _Stores(paths={}, owners=set())
-            module = self._rewrite_once(stores)
-            if stores.paths != keyed.paths:
-                self._keyed = keyed._replace(paths=stores.paths)
-            elif mixed := stores.owners.intersection(stores.paths):
-                # These slots would hold both objects and references.  Start again without them.
-                for slot in mixed:
-                    del self._candidates[slot]
-                self._keyed = keyed._replace(paths={})
-            else:
-                added = (ty.TypeDeclaration(keyed.records[path]) for path in keyed.used_paths())
-                module = Typed(replace(module, named=(*added, *module.named)))
-                return (module, keyed) if keyed.paths else None
+    candidates = _object_slots(module)
+    if not candidates:
         return None
+    keyed = KeyedFrames(paths={}, places={}, records={})
+    for _ in range(_MAX_ROUNDS):
+        result = _Round(candidates, keyed).rewrite(module)
+        if result.stored_paths != keyed.paths:
+            keyed = keyed._replace(paths=result.stored_paths)
+        elif mixed := result.owning_slots.intersection(result.stored_paths):
+            # These slots would hold both objects and references.  Start again without them.
+            for slot in mixed:
+                del candidates[slot]
+            keyed = keyed._replace(paths={})
+        else:  # The fixpoint: the stores produce exactly the paths that the loads have assumed.
+            return (_with_declarations(result.module, keyed), keyed) if keyed.paths else None
+    return None
 
-    def _rewrite_once(self, stores: _Stores) -> Typed:
-        """Run one round, and fill `stores`.  The comments follow an optional `cart`."""
+
+def _object_slots(module: Typed) -> dict[Slot, ty.Type]:
+    """Return the slots that hold mutable objects, with their types."""
+    return {
+        Slot(frame.name, name): type_
+        for field in module.fields
+        for frame in frame_types(field.type)
+        for name, type_ in frame.fields
+        if _is_object_type(type_)
+    }
+
+
+def _with_declarations(module: Typed, keyed: KeyedFrames) -> Typed:
+    """Return `module` with a declaration of each type of reference that it uses."""
+    added = (ty.TypeDeclaration(keyed.records[path]) for path in keyed.used_paths())
+    return Typed(replace(module, named=(*added, *module.named)))
+
+
+class _Round:
+    """One rewrite of the original module, whose loads assume that the slots hold `keyed.paths`.
+
+    `candidates` has the original type of each slot that may get references.  A round adds each new
+    path to `keyed.records` and `keyed.places`.  All rounds share those, so a path keeps its type.
+    """
+
+    def __init__(self, candidates: Mapping[Slot, ty.Type], keyed: KeyedFrames) -> None:
+        self._candidates = candidates
+        self._keyed = keyed
+        self._stored_paths: dict[Slot, set[AccessPath]] = {}
+        self._owning_slots: set[Slot] = set()
+
+    def rewrite(self, original: Typed) -> _RoundResult:
+        """Run the four passes.  The comments show what each makes of an optional `cart`."""
         # cart = self.carts[frame.cart.key]
-        loading = SlotLoader(self._keyed, self._candidates).rewrite(self._original)
+        loading = SlotLoader(self._keyed, self._candidates).rewrite(original)
         # at_pay(None if cart is None else cart)
         prepared = _expand_module(loading, self._prepare_store)
         # at_pay(None if False else self.carts[name])
         resolved = resolve_references(prepared, by_keys=True)
         # at_pay(ref__carts(name))
-        return _expand_module(resolved, partial(self._finish_store, stores))
+        finished = _expand_module(resolved, self._finish_store)
+        return _RoundResult(finished, self._stored_paths, self._owning_slots)
 
     def _slot_values(self, statement: st.Stmt) -> dict[Slot, ex.Expr]:
         """Return the value of each slot, if `statement` stores a frame that may get references."""
@@ -181,8 +172,8 @@ class _Rewriter:
             values[slot] = ex.Conditional(test, none, value, value.type, span=value.span)
         return [_DUMMY_MUTATION, _with_values(statement, values)] if values else [statement]
 
-    def _finish_store(self, stores: _Stores, statement: st.Stmt) -> list[st.Stmt]:
-        """Return `statement` with references for the objects that it stores, and add to `stores`.
+    def _finish_store(self, statement: st.Stmt) -> list[st.Stmt]:
+        """Return `statement` with references for the objects that it stores, and record them.
 
         Each candidate slot has the conditional of `_prepare_store` as its value.  Propagation has
         replaced the object in it by its place, if that is known.
@@ -201,10 +192,13 @@ class _Rewriter:
                 values[slot] = choice.then
                 continue
             place = access_paths.as_place(choice.otherwise)
-            path = stores.record(slot, place, owned)
-            if place is None or path is None:  # The slot keeps the object itself.
+            if place is None or (path := _path_of(place, owned)) is None:
+                self._owning_slots.add(slot)
                 values[slot] = choice.otherwise
+                if place is not None:  # A later slot with the same object gets a local path.
+                    owned[slot.name] = place
                 continue
+            self._stored_paths.setdefault(slot, set()).add(path)
             values[slot] = _with_reference(choice, self._reference(path, place))
             if not path.is_local:
                 marks.append(_sharing_mark(place, statement.span))
