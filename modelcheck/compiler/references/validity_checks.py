@@ -21,12 +21,12 @@ another instance holds it, the *presumption* fails: the IR has an evaluation err
 not have, and `runner/speculation.py` starts again without presuming this.
 
 Invariant: `lost` includes every instance with a dangling reference, and it is tested before a saved
-reference is read and wherever the action ends.  So no stored state has a dangling reference.  An
-instance too many, as after a `sort` that moves nothing, costs only speed.  An instance too few lets
-a process resume with the wrong object, which can give a false `holds`.
+reference is read and wherever the action ends.  So no stored state has a dangling reference.  If
+`lost` has an extra instance, as after a `sort` that moves nothing, the check is only slower.  If it
+misses one, a process can resume with the wrong object, which can give a false `holds`.
 
-Tests: `tests/differential/constructs/test_saved_references.py`.  Its `assert_agrees` fails with
-"the IR misses a dangling reference" for an instance too few.  Add a new kind of write to `CHANGES`.
+Tests: `tests/differential/constructs/test_saved_references.py`.  Its `assert_agrees` detects a
+missed instance ("the IR misses a dangling reference").  Add a new kind of write to its `CHANGES`.
 """
 
 from __future__ import annotations
@@ -68,41 +68,19 @@ def with_presumptions(module: Typed, keyed: frame_slots.KeyedFrames) -> Typed:
 
 
 class _Instrumenter:
-    """Adds the tests for one process to one action.
-
-    The field of a process holds a dict from the identifiers of its instances to their frames, or
-    just one frame.  In the second case, `lost` uses 0 as the identifier.
-    """
+    """Decides where one action updates and tests the `lost` of one process."""
 
     def __init__(self, keyed: frame_slots.KeyedFrames, process: Field, action: st.Function) -> None:
-        span = action.span
-        self.keyed = keyed
         self.action = action
         self.names = NameSupply(action)
-        self.field = st.FieldPlace(process.name, process.type, span=span)
-        self.sole_identifier = builders.integer(0, span)
-
-        stored = st.read_variable(self.field)
-        variable = self.names.fresh("holder")
-        if isinstance(process.type, ty.MapType):
-            keys = ex.Keys(stored, ty.IterableType(process.type.key, ordered=False), span=span)
-            instance, clause = builders.bind(variable, keys)
-            frame = ex.Lookup(stored, instance, process.type.value, span=span)
-        else:
-            instance, clause = builders.bind(variable, builders.singleton(self.sole_identifier))
-            frame = stored
-        # The parts of the comprehension in the module's example.
-        self.instance = instance  # `i`
-        self.for_each_instance = clause  # `for i in self.p`
-        self.frame = frame  # `self.p[i]`
-
-        self.lost_type = ty.SetType(instance.type, frozen=True)
-        self.lost = st.LocalPlace(self.names.fresh("lost"), self.lost_type, span=span)
+        self.frames = _ProcessFrames(keyed, process, self.names.fresh("holder"), action.span)
+        self.lost_type = self.frames.set_type
+        self.lost = st.LocalPlace(self.names.fresh("lost"), self.lost_type, span=action.span)
 
     def run(self) -> st.Function:
         """Return the action with its tests, or as it is if it cannot invalidate a reference."""
         body, span = self.action.body, self.action.span
-        if not any(map(self._dangling_conditions, access_paths.writes(body))):
+        if not any(map(self.frames.dangling_conditions, access_paths.writes(body))):
             return self.action
         start = st.Assign(self.lost, ex.SetLiteral((), self.lost_type, span=span), span=span)
         end = [] if isinstance(body[-1], st.Return) else [self._presume_none_lost()]
@@ -129,12 +107,87 @@ class _Instrumenter:
                 case _:
                     header = statement
                     code = [*self._track_writes(statement)]
-            if isinstance(statement, st.Return) or self._may_load_reference(header):
+            if isinstance(statement, st.Return) or self.frames.may_load_reference(header):
                 result.append(self._presume_none_lost())
             result += code
         return tuple(result)
 
-    def _may_load_reference(self, code: st.Stmt | ex.Expr) -> bool:
+    def _update_lost(self, op: ex.SetOp, instances: ex.Expr) -> st.Stmt:
+        span = instances.span
+        value = ex.SetBinary(op, st.read_variable(self.lost), instances, self.lost_type, span=span)
+        return st.Assign(self.lost, value, span=span)
+
+    def _track_writes(self, statement: st.Stmt) -> Iterator[st.Stmt]:
+        """Yield a statement that has no block, with the updates of `lost` around it."""
+        writes = [*access_paths.writes([statement])]  # its own, and its callees' writes to fields
+        writes_process = any(
+            access_paths.has_same_root(write.place, self.frames.field) for write in writes
+        )
+        # The keys of a write inside a callee name the callee's locals, which do not exist here.
+        is_direct = writes == [statement]
+        conditions: list[ex.Expr] = []
+        for write in writes:
+            conditions += self.frames.dangling_conditions(write, compares_keys=is_direct)
+
+        if isinstance(statement, st.CallStmt) and (conditions or writes_process):
+            # Inlining makes the callee's writes direct.  It fails for a `return` in a loop, and
+            # then any key counts as written.
+            body = inline_body(statement.call, statement.result, self.names, tail=None)
+            if body is not None:
+                yield from self._instrument_block(body)
+                return
+        if conditions:  # They come first, since the write may change the value of its own keys.
+            holders = self.frames.instances_where(conditions, statement.span)
+            yield self._update_lost(ex.SetOp.UNION, holders)
+        yield statement
+        replaces_frame = is_direct and writes_process and bool(frame_types(writes[0].place.type))
+        if replaces_frame:  # The references of the old frame are gone.
+            # Only generated code writes a frame.  Its key is a parameter, which the write cannot
+            # change, so the key can be evaluated afterwards.
+            renewed = self.frames.instance_at(writes[0].place, statement.span)
+            yield self._update_lost(ex.SetOp.DIFFERENCE, renewed)
+
+
+class _ProcessFrames:
+    """Builds the queries on the frames of one process, and so decides which references may dangle.
+
+    The field of a process holds a dict from the identifiers of its instances to their frames, or
+    just one frame.  In the second case, the only instance has the identifier 0.
+    """
+
+    def __init__(
+        self, keyed: frame_slots.KeyedFrames, process: Field, variable: str, span: Span
+    ) -> None:
+        """`variable` is an unused name for the `i` of `{i for i in self.p if ...}`."""
+        self.keyed = keyed
+        self.field = st.FieldPlace(process.name, process.type, span=span)
+        self._sole_identifier = builders.integer(0, span)
+
+        stored = st.read_variable(self.field)
+        if isinstance(process.type, ty.MapType):
+            keys = ex.Keys(stored, ty.IterableType(process.type.key, ordered=False), span=span)
+            instance, clause = builders.bind(variable, keys)
+            frame = ex.Lookup(stored, instance, process.type.value, span=span)
+        else:
+            instance, clause = builders.bind(variable, builders.singleton(self._sole_identifier))
+            frame = stored
+        self._instance = instance  # `i`
+        self._for_each_instance = clause  # `for i in self.p`
+        self._frame = frame  # `self.p[i]`
+        self.set_type = ty.SetType(instance.type, frozen=True)
+        """The type of a set of instances."""
+
+    def instances_where(self, conditions: list[ex.Expr], span: Span) -> ex.Expr:
+        """Build `{i for i in self.p if any(conditions)}`, given some `dangling_conditions`."""
+        clause = replace(self._for_each_instance, conditions=(disjunction(tuple(conditions)),))
+        return ex.SetComprehension(self._instance, (clause,), self.set_type, span=span)
+
+    def instance_at(self, frame: st.Place, span: Span) -> ex.Expr:
+        """Build the set `{j}` for the frame at `self.p[j]`."""
+        identifier = frame.key if isinstance(frame, st.KeyPlace) else self._sole_identifier
+        return ex.SetLiteral((identifier,), self.set_type, span=span)
+
+    def may_load_reference(self, code: st.Stmt | ex.Expr) -> bool:
         """Return whether `code` may take a reference from the field of the process.
 
         That can happen in the middle of an action, as in `self.p[i].throw(...)` or `.local(...)`.
@@ -149,56 +202,10 @@ class _Instrumenter:
             return not isinstance(code.value, ex.MakeRecord)
         return any(frame_slots.slot_read(node) in self.keyed.paths for node in nodes)
 
-    def _update_lost(self, op: ex.SetOp, instances: ex.Expr) -> st.Stmt:
-        span = instances.span
-        value = ex.SetBinary(op, st.read_variable(self.lost), instances, self.lost_type, span=span)
-        return st.Assign(self.lost, value, span=span)
-
-    def _track_writes(self, statement: st.Stmt) -> Iterator[st.Stmt]:
-        """Yield a statement that has no block, with the updates of `lost` around it."""
-        writes = [*access_paths.writes([statement])]  # its own, and its callees' writes to fields
-        writes_process = any(
-            access_paths.has_same_root(write.place, self.field) for write in writes
-        )
-        # The keys of a write inside a callee name the callee's locals, which do not exist here.
-        is_direct = writes == [statement]
-        conditions: list[ex.Expr] = []
-        for write in writes:
-            conditions += self._dangling_conditions(write, compares_keys=is_direct)
-
-        if isinstance(statement, st.CallStmt) and (conditions or writes_process):
-            # Inlining makes the callee's writes direct.  It fails for a `return` in a loop, and
-            # then any key counts as written.
-            body = inline_body(statement.call, statement.result, self.names, tail=None)
-            if body is not None:
-                yield from self._instrument_block(body)
-                return
-        if conditions:  # They come first, since the write may change the value of its own keys.
-            yield self._add_to_lost(conditions, statement.span)
-        yield statement
-        replaces_frame = is_direct and writes_process and bool(frame_types(writes[0].place.type))
-        if replaces_frame:
-            yield self._remove_from_lost(writes[0].place, statement.span)
-
-    def _add_to_lost(self, conditions: list[ex.Expr], span: Span) -> st.Stmt:
-        """Build `lost |= {i for i in self.p if any(conditions)}`."""
-        clause = replace(self.for_each_instance, conditions=(disjunction(tuple(conditions)),))
-        holders = ex.SetComprehension(self.instance, (clause,), self.lost_type, span=span)
-        return self._update_lost(ex.SetOp.UNION, holders)
-
-    def _remove_from_lost(self, frame: st.Place, span: Span) -> st.Stmt:
-        """Build `lost -= {j}` for the new frame at `self.p[j]`: the old references are gone.
-
-        Only generated code writes a frame.  Its key is a parameter, which the write cannot change.
-        """
-        identifier = frame.key if isinstance(frame, st.KeyPlace) else self.sole_identifier
-        renewed = ex.SetLiteral((identifier,), self.lost_type, span=span)
-        return self._update_lost(ex.SetOp.DIFFERENCE, renewed)
-
-    def _dangling_conditions(
+    def dangling_conditions(
         self, write: st.Assign, *, compares_keys: bool = False
     ) -> list[ex.Expr]:
-        """Return conditions, one of which holds if `write` invalidates a reference in `self.frame`.
+        """Return conditions, one of which holds if `write` invalidates a reference in `self.p[i]`.
 
         Each says: the process is at this `yield`, this slot of its frame refers to this access
         path and, with `compares_keys`, the saved keys are the written ones.
@@ -206,7 +213,7 @@ class _Instrumenter:
         span = write.span
         conditions: list[ex.Expr] = []
         for frame_type in frame_types(self.field.type):
-            frame = frame_slots.narrowed(self.frame, frame_type)
+            frame = frame_slots.narrowed(self._frame, frame_type)
             for name, slot_type in frame_type.fields:
                 saved = ex.Attribute(frame, name, slot_type, span=span)
                 for path in self.keyed.paths_of(frame_slots.Slot(frame_type.name, name)):
@@ -214,7 +221,7 @@ class _Instrumenter:
                     if path.is_local or not may_invalidate(write, self.keyed.place_in(saved, path)):
                         continue
                     reference_type = self.keyed.records[path]
-                    tests: list[ex.Expr] = [ex.IsInstance(self.frame, (frame_type,), span=span)]
+                    tests: list[ex.Expr] = [ex.IsInstance(self._frame, (frame_type,), span=span)]
                     if slot_type != reference_type:  # The slot may hold `None` or another path.
                         tests.append(ex.IsInstance(saved, (reference_type,), span=span))
                     if compares_keys:
