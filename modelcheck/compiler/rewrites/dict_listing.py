@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from itertools import count
-from typing import cast
+from typing import NamedTuple, cast
 
 from modelcheck.compiler.rewrites import association_lists as lists
 from modelcheck.ir import expr as ex
@@ -38,6 +38,13 @@ from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
 
 
+class _DictKind(NamedTuple):
+    """The class and the representation of a dict, which a store, call or return must preserve."""
+
+    is_ordered_dict: bool
+    is_listed: bool
+
+
 class DictListing:
     """The listed types of one translation, and its supply of names."""
 
@@ -45,6 +52,11 @@ class DictListing:
         """List each `OrderedDict`, and each type of plain dict that `is_chosen` accepts."""
         self._is_chosen = is_chosen
         self._numbers = count()
+        self.allows_extra_errors = is_chosen is not None
+        """Whether the result may fail where CPython does not.
+
+        Only an accelerator lists plain dicts, and it falls back to CPython after any error.
+        """
 
     def fresh_name(self) -> str:
         """Return a name for a new local.  Its spaces keep it apart from the user's names."""
@@ -65,17 +77,16 @@ class DictListing:
 
     def check_flow(self, value: Expr, target: Type) -> None:
         """Check that no dict changes its class or representation by being stored or passed."""
-
-        def kinds(type_: Type) -> set[tuple[bool, bool]]:
-            """Return for each dict within a type whether it is an `OrderedDict`, and is listed."""
-            tables = find_types(ty.MapType, type_)
-            return {(table.is_ordered, self.is_listed(table)) for table in tables}
-
         # The kinds are compared as sets, since `target` may be a union or a container of `value`.
         # Type checking has already matched the classes of an assigned value at each depth.
-        if value.type is not target and not kinds(value.type) <= kinds(target):
+        if value.type is not target and not self._kinds(value.type) <= self._kinds(target):
             what = f"this {ty.show_type(value.type)}, which is used as {ty.show_type(target)}"
             raise unknown_order(value.span, what, "declare both with the same class of dict")
+
+    def _kinds(self, type_: Type) -> set[_DictKind]:
+        """Return the kinds of the dicts at any depth of a type."""
+        tables = find_types(ty.MapType, type_)
+        return {_DictKind(table.is_ordered, self.is_listed(table)) for table in tables}
 
     def map_values(self, table: Expr, change: Callable[[Expr], Expr]) -> ex.MapComprehension:
         """Build `{key: change(value) for key, value in table.items()}`, not yet translated."""
@@ -89,15 +100,19 @@ def unknown_order(span: Span, what: str, instead: str = "") -> SpecError:
     return SpecError(OrderDependentList(what, instead, span=span))
 
 
-def bind_items(table: Expr, *names: str) -> tuple[ex.Local, ex.Local, ex.Generator]:
-    """Return the variables and the clause of `for key, value in table.items()`, given two names."""
+def bind_items(
+    table: Expr, key_name: str, value_name: str
+) -> tuple[ex.Local, ex.Local, ex.Generator]:
+    """Return the variables and the clause of `for key, value in table.items()`."""
     span, type_ = table.span, cast("ty.MapType", table.type)
-    key, value = (
-        ex.Local(names[0], type_.key, span=span),
-        ex.Local(names[1], type_.value, span=span),
+    key = ex.Local(key_name, type_.key, span=span)
+    value = ex.Local(value_name, type_.value, span=span)
+    items_type = ty.IterableType(ty.TupleType((key.type, value.type)), ordered=False)
+    items = ex.Items(table, items_type, span=span)
+    clause = ex.Generator(
+        targets=(key_name, value_name), unpack=True, iterable=items, conditions=(), span=span
     )
-    items = ty.IterableType(ty.TupleType((key.type, value.type)), ordered=False)
-    return key, value, ex.Generator(names, True, ex.Items(table, items, span=span), (), span=span)
+    return key, value, clause
 
 
 def _flows(function: st.Function) -> Iterator[tuple[Expr, Type]]:

@@ -12,9 +12,9 @@ the spec on CPython and stores the insertion order of only some dicts: see `orde
     for k in node.hits        for k in keys(node.hits)
     node == other             compares copies whose plain dicts are sorted by key
 
-Each function takes two steps.  `_expand` turns its writes to entries into writes of whole dicts,
-still with the old types.  `_rewrite` then translates types and expressions.  It decides by the type
-of the original node, and gets the translated operands from `visit`.
+Each function takes two steps.  `_StatementExpander` turns its writes to entries into writes of
+whole dicts, still with the old types.  `DictLister` then translates types and expressions.  It
+decides by the type of the original node, and gets the translated operands from `visit`.
 
 Invariant: a listed dict has distinct keys, in CPython's insertion order, and `check_flow` sees to
 it that no value passes between a listed and an unlisted type.  Where the order is not known, the
@@ -30,7 +30,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import TypeAlias, TypeVar, cast
+from typing import NamedTuple, TypeAlias, TypeVar, cast
 
 from modelcheck.compiler.lowering.core.access_paths import key_places, read_place
 from modelcheck.compiler.lowering.core.builders import as_list
@@ -70,6 +70,12 @@ _Translated: TypeAlias = Expr
 """An expression whose listed dicts are lists already.  It must not be visited again."""
 
 
+class _Translation(NamedTuple):
+    original: object
+    """Kept alive so that no other node gets its `id`."""
+    result: object
+
+
 class DictLister:
     """Translates a module.  Raises: `SpecError` where an order or a dict's class is unknown."""
 
@@ -80,9 +86,8 @@ class DictLister:
         CPython does not have, after which the Python tier takes over.
         """
         self._listing = DictListing(is_chosen)
-        self._allows_extra_errors = is_chosen is not None
-        self._translations: dict[int, tuple[object, object]] = {}
-        """Each node and its translation, by `id`.  Keeping the node keeps its `id` from reuse."""
+        self._translations: dict[int, _Translation] = {}
+        """The results of `visit`, by the `id` of the original node."""
 
     def is_listed(self, type_: Type) -> bool:
         return self._listing.is_listed(type_)
@@ -95,19 +100,15 @@ class DictLister:
         """Return the translation of a module or any part of one, such as a type.
 
         `node` must have the original types.  Statements must be visited through their function,
-        since only that applies `check_flow` and `_expand`.
+        since only `_function` checks and expands them.
         """
         if id(node) not in self._translations:
-            self._translations[id(node)] = node, self._rewrite(node)
-        return cast("_T", self._translations[id(node)][1])
+            self._translations[id(node)] = _Translation(node, self._rewrite(node))
+        return cast("_T", self._translations[id(node)].result)
 
     def _visit_parts(self, node: _T) -> _T:
         """Return `node` with its operands and its type translated, but not the operation itself."""
         return cast("_T", map_parts(node, self.visit, with_types=True))
-
-    def _exempt_from_rewrite(self, node: Expr) -> None:
-        """Have later visits of this very object translate its operands, but keep its operation."""
-        self._translations[id(node)] = node, self._visit_parts(node)
 
     def _rewrite(self, node: object) -> object:
         """Translate an original node.  Only `visit` calls this, so shared nodes stay shared.
@@ -118,9 +119,7 @@ class DictLister:
             case ty.MapType() if self.is_listed(node):
                 return lists.list_type(self._visit_parts(node))
             case st.Function():
-                self._listing.check_flows(node)
-                expanded = expand_statements(node.body, self._expand)
-                return self._visit_parts(replace(node, body=expanded))
+                return self._function(node)
             case st.For() if is_fallible_search(node):
                 return self._fallible_search(node)
             case ex.Quantified(generators=clauses) if fallible_loops(node):
@@ -128,10 +127,10 @@ class DictLister:
                     self._visit_parts(node), generators=tuple(map(self._fallible_search, clauses))
                 )
             case ex.Constant() | ex.Literal() if self._listing.has_listed(node.type):
-                value = self._constant(node.value, node.type, node)
+                value = _translate_constant(node.value, node.type, node, self._listing)
                 return ex.Literal(value, self.visit(node.type), span=node.span)
             # A list is evaluated before the call, and so may raise where a lazy argument does not.
-            case ex.Call() if self._allows_extra_errors:
+            case ex.Call() if self._listing.allows_extra_errors:
                 return _with_ordered_arguments(self._visit_parts(node))
             # A generator expression has an order once the dicts that it iterates over have one.
             case ex.ListComprehension(type=ty.IterableType(ordered=False)):
@@ -147,6 +146,13 @@ class DictLister:
                 )
             case _:
                 return self._operation(node) or self._comparison(node) or self._visit_parts(node)
+
+    def _function(self, function: st.Function) -> st.Function:
+        """Check and expand the body while it has the original types, and then translate it."""
+        self._listing.check_flows(function)
+        expander = _StatementExpander(self._listing, self._differs_with_order)
+        expanded = expand_statements(function.body, expander.expand)
+        return self._visit_parts(replace(function, body=expanded))
 
     def _operation(self, node: object) -> _Translated | None:
         """Translate an operation on a listed dict, if this is one."""
@@ -245,33 +251,32 @@ class DictLister:
                 # Iterate over the unlisted dict, and leave the result to the order analysis.
                 return self._as_pairs(self._listing.map_values(table, lambda value: value))
 
-    def _constant(self, value: Value, type_: Type, source: ex.Constant | ex.Literal) -> Value:
-        """Translate `value`, which is the part of the constant `source` that has `type_`."""
-        if not self._listing.has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
-            return value
-        match value, type_:
-            case MapValue(), ty.MapType(value=item) if (
-                _has_cpython_order(source) or len(value) <= 1
-            ):
-                # `as_given` has the keys in the order in which the value was built.
-                pairs = [(key, self._constant(value[key], item, source)) for key in value.as_given]
-                is_listed = self.is_listed(type_)
-                return tuple(map(make_tuple_value, pairs)) if is_listed else MapValue(pairs)
-            case Record(name, labels, values), ty.RecordType(_, fields):
-                parts = zip(values, dict(fields).values(), strict=True)
-                return Record(name, labels, tuple(self._constant(*part, source) for part in parts))
-            case tuple(), ty.ListType(element):
-                return tuple(self._constant(part, element, source) for part in value)
-            case _:
-                raise unknown_order(source.span, f"a constant {ty.show_type(type_)}")
+    def _differs_with_order(self, left: Expr, right: Expr, span: Span) -> Expr:
+        """Build an untranslated `left != right` that also compares the order of inner dicts."""
+        test = ex.Compare(ex.Relation.NE, left, right, span=span)
+        # Record its translation now, or else `visit` would have `_comparison` sort those dicts.
+        self._translations[id(test)] = _Translation(test, self._visit_parts(test))
+        return test
 
-    # --- Rewrites that come before the translation, and keep the types.
 
-    def _expand(self, statement: st.Stmt) -> list[st.Stmt]:
+class _StatementExpander:
+    """Rewrites the statements that rely on a listed dict being updated in place.
+
+    This is the first step for each function.  Its results still have the original types.
+    `differs_with_order` builds a `!=` whose operands the second step will not sort.
+    """
+
+    def __init__(
+        self, listing: DictListing, differs_with_order: Callable[[Expr, Expr, Span], Expr]
+    ) -> None:
+        self._listing = listing
+        self._differs_with_order = differs_with_order
+
+    def expand(self, statement: st.Stmt) -> list[st.Stmt]:
         match statement:
             case st.Assign(st.KeyPlace() as place) | st.CallStmt(_, st.KeyPlace() as place):
                 return self._store(statement, place)
-            case st.For(iterable=ex.Items(table) | ex.MapValues(table)) if self.is_listed(
+            case st.For(iterable=ex.Items(table) | ex.MapValues(table)) if self._listing.is_listed(
                 table.type
             ):
                 return [self._with_live_values(statement, table)]
@@ -289,7 +294,7 @@ class DictLister:
         The value comes first, since CPython evaluates it before the keys.
         """
         for entry in key_places(place):
-            if any(map(self.is_listed, union_members(entry.base.type))):
+            if any(map(self._listing.is_listed, union_members(entry.base.type))):
                 break
         else:
             return [statement]
@@ -307,7 +312,7 @@ class DictLister:
         ]
         if entry is not place:
             inner = st.Assign(lists.rebased(place, entry, item), read_place(value), span=span)
-            body += (st.Assign(item, lookup, span=span), *self._expand(inner))
+            body += (st.Assign(item, lookup, span=span), *self.expand(inner))
             value = item
         type_ = cast("ty.MapType", erase_bounds(lookup.operand.type))
         updated = ex.Store(lookup.operand, entry.key, read_place(value), type_, span=span)
@@ -326,7 +331,7 @@ class DictLister:
         is_items = isinstance(loop.iterable, ex.Items)
         # The failure is not CPython's, so only an accelerator may have it.  The test also needs the
         # value in a variable of its own, which `for pair in table.items()` does not provide.
-        if not self._allows_extra_errors or loop.unpack != is_items or may_choose(table):
+        if not self._listing.allows_extra_errors or loop.unpack != is_items or may_choose(table):
             what = "a dict whose values the loop may change"
             raise unknown_order(span, what, "loop over its keys, and look each value up")
         names = loop.targets if is_items else (self._listing.fresh_name(), *loop.targets)
@@ -337,12 +342,6 @@ class DictLister:
         return st.For(
             names, unpack=True, iterable=clause.iterable, body=(test, *loop.body), span=loop.span
         )
-
-    def _differs_with_order(self, left: Expr, right: Expr, span: Span) -> Expr:
-        """Build an untranslated `left != right` that also compares the order of inner dicts."""
-        test = ex.Compare(ex.Relation.NE, left, right, span=span)
-        self._exempt_from_rewrite(test)  # `_comparison` would sort those dicts.
-        return test
 
 
 def can_list_state(module: Module, lister: DictLister) -> bool:
@@ -363,6 +362,32 @@ def can_list_state(module: Module, lister: DictLister) -> bool:
 
 def _operands(node: Expr) -> list[Expr]:
     return [*filter(is_expr, children(node))]
+
+
+def _translate_constant(
+    value: Value, type_: Type, source: ex.Constant | ex.Literal, listing: DictListing
+) -> Value:
+    """Translate `value`, which is the part of the constant `source` that has `type_`."""
+    if not listing.has_listed(type_) or not isinstance(value, (MapValue, Record, tuple)):
+        return value
+    match value, type_:
+        case MapValue(), ty.MapType(value=item) if _has_cpython_order(source) or len(value) <= 1:
+            # `as_given` has the keys in the order in which the value was built.
+            pairs = [
+                (key, _translate_constant(value[key], item, source, listing))
+                for key in value.as_given
+            ]
+            is_listed = listing.is_listed(type_)
+            return tuple(map(make_tuple_value, pairs)) if is_listed else MapValue(pairs)
+        case Record(name, labels, values), ty.RecordType(_, fields):
+            parts = zip(values, dict(fields).values(), strict=True)
+            return Record(
+                name, labels, tuple(_translate_constant(*part, source, listing) for part in parts)
+            )
+        case tuple(), ty.ListType(element):
+            return tuple(_translate_constant(part, element, source, listing) for part in value)
+        case _:
+            raise unknown_order(source.span, f"a constant {ty.show_type(type_)}")
 
 
 def _has_cpython_order(constant: ex.Constant | ex.Literal) -> bool:
