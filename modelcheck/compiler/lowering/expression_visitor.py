@@ -11,8 +11,7 @@ from modelcheck.compiler.lowering.calls.method_calls import lower_record_propert
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import integer, none
 from modelcheck.compiler.lowering.core.coercions import coerce_tuple, unify_tuples
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
 from modelcheck.compiler.lowering.core.scope import Scope

@@ -15,13 +15,13 @@ from modelcheck.compiler.lowering.calls.sequential import desugar_outcome_loop
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import match_arguments
 from modelcheck.compiler.lowering.core.builders import none
-from modelcheck.compiler.lowering.core.context import Block, LoweringError
-from modelcheck.compiler.lowering.core.effects import (
+from modelcheck.compiler.lowering.core.context import (
+    Block,
     GeneratorCall,
+    LoweringError,
     NeedsStatement,
-    caught_raises,
-    has_effect,
 )
+from modelcheck.compiler.lowering.core.effects import caught_raises, has_effect
 from modelcheck.compiler.lowering.core.narrowing import narrowing_maps
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope, assigned_names
 from modelcheck.compiler.lowering.core.type_errors import type_mismatch_error

@@ -23,7 +23,12 @@ from modelcheck.compiler.lowering.calls.sequential import lower_history_event, l
 from modelcheck.compiler.lowering.core import builders, dispatch, effects
 from modelcheck.compiler.lowering.core.arguments import match_arguments, require_deterministic
 from modelcheck.compiler.lowering.core.coercions import as_variadic
-from modelcheck.compiler.lowering.core.context import Instance, LoweringError, SpecialisationKey
+from modelcheck.compiler.lowering.core.context import (
+    Instance,
+    LoweringError,
+    NeedsStatement,
+    SpecialisationKey,
+)
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import element_by_index_error
 from modelcheck.compiler.lowering.expressions import dict_records, strings
@@ -98,13 +103,11 @@ def lower_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         check_returns_value(result, node, scope)
         if effects.has_effect(result.function):
             name, span = ast.unparse(node.func), scope.span(node)
-            raise effects.NeedsStatement(
-                effects.impure_call_error(result.function, name, span), node
-            )
+            raise NeedsStatement(effects.impure_call_error(result.function, name, span), node)
         if effects.caught_raises(scope.context, result):
             name, span = ast.unparse(node.func), scope.span(node)
             error = expressions.ImpureCallInExpression(name, "raises an exception", span=span)
-            raise effects.NeedsStatement(error, node)
+            raise NeedsStatement(error, node)
     return result
 
 
@@ -207,7 +210,7 @@ def _lower_call_on_value(node: ast.Call, scope: Scope, expected: Type | None) ->
             return dispatch.lower_expr(
                 located(ast.IfExp(function.test, then, otherwise), node), scope, expected
             )
-        except effects.NeedsStatement as error:  # it names a call that is not in the source
+        except NeedsStatement as error:  # it names a call that is not in the source
             raise LoweringError(error.diagnostic) from None
     if isinstance(function, ast.Attribute):
         owner = name_resolution.lookup_qualified(function.value, scope)

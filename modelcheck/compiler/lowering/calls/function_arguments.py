@@ -37,8 +37,7 @@ from types import BuiltinFunctionType, FunctionType
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import GeneratorCall
+from modelcheck.compiler.lowering.core.context import GeneratorCall, LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals
 from modelcheck.compiler.lowering.resolution.name_resolution import (
     is_sort_or_enum,

@@ -16,16 +16,14 @@ from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import check_evaluation_order
 from modelcheck.compiler.lowering.core.context import (
     Callback,
+    GeneratorCall,
     Instance,
     LoweringContext,
     LoweringError,
+    NeedsStatement,
     SpecialisationKey,
 )
-from modelcheck.compiler.lowering.core.effects import (
-    GeneratorCall,
-    NeedsStatement,
-    is_mutable_inside,
-)
+from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.method_rewrites import is_load
 from modelcheck.compiler.lowering.core.narrowing import non_none_members

@@ -15,8 +15,8 @@ from modelcheck.compiler.lowering.core import dispatch, type_errors
 from modelcheck.compiler.lowering.core.arguments import match_arguments
 from modelcheck.compiler.lowering.core.builders import none
 from modelcheck.compiler.lowering.core.coercions import as_variadic
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, has_effect, impure_call_error
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
+from modelcheck.compiler.lowering.core.effects import has_effect, impure_call_error
 from modelcheck.compiler.lowering.core.method_rewrites import access_root
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import merge_types

@@ -116,6 +116,25 @@ class LoweringError(Exception):
         self.diagnostic = diagnostic
 
 
+class NeedsStatement(LoweringError):
+    """Asks for `node` to be hoisted into an assignment; the diagnostic applies if it cannot be.
+
+    `statement_visitor.lower_statement` catches it, rewrites the statement and lowers it again.  An
+    `except LoweringError` in between also catches it, and so cancels the request.
+    """
+
+    def __init__(self, diagnostic: Diagnostic | None, node: ast.expr) -> None:
+        super().__init__(diagnostic)
+        self.node = node
+
+
+class GeneratorCall(NeedsStatement):
+    """Asks the statement around the call `node` of a generator to pass it a consumer.
+
+    The consumer is the code to run at each `yield`: see `statements/generator_loops.py`.
+    """
+
+
 class SpecialisationKey(NamedTuple):
     """The cache key of a specialised helper; `depth` selects one level of a recursive one."""
 

@@ -27,11 +27,10 @@ Tests: `tests/differential/constructs/test_references.py` and `test_helper_forms
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Callable, Iterator
 from typing import Final, TypeAlias
 
-from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
+from modelcheck.compiler.lowering.core.context import LoweringContext
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
@@ -57,7 +56,6 @@ from modelcheck.ir.types import (
 from modelcheck.loader.errors.expressions import ImpureCallInExpression, IndirectMutation
 from modelcheck.passes.effects import may_recurse
 from modelcheck.passes.expr_properties import used_local_names
-from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import memoised
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import Span
@@ -67,42 +65,6 @@ IDENTITY: Final = "operator.is_"
 
 _BorrowTest: TypeAlias = Callable[[Expr, set[str]], bool]
 """`_is_borrowed` or `_is_or_lists_borrowed`: judges a value, given the borrowed locals."""
-
-
-# --- Calls that need a statement of their own.
-
-
-class NeedsStatement(LoweringError):
-    """Asks for `node` to be hoisted into an assignment; the diagnostic applies if it cannot be.
-
-    `statement_visitor.lower_statement` catches it, rewrites the statement and lowers it again.  An
-    `except LoweringError` in between also catches it, and so cancels the request.
-    """
-
-    def __init__(self, diagnostic: Diagnostic | None, node: ast.expr) -> None:
-        super().__init__(diagnostic)
-        self.node = node
-
-
-class GeneratorCall(NeedsStatement):
-    """Asks the statement around the call `node` of a generator to pass it a consumer.
-
-    The consumer is the code to run at each `yield`: see `statements/generator_loops.py`.
-    """
-
-
-def caught_raises(context: LoweringContext, *code: Node) -> dict[Span, st.Fail]:
-    """Return the `raise` statements of `code` and its callees that an enclosing `try` catches."""
-    # `caught` has the classes that are handled around the code being lowered, also in its callers.
-    # `raised` has the class of each `raise`; any other `Fail` gets `object`, and is not caught.
-    if not context.caught:
-        return {}
-    return {
-        node.span: node
-        for node in walk_with_callees(*code)
-        if isinstance(node, st.Fail)
-        and issubclass(context.raised.get(node.span, object), context.caught)
-    }
 
 
 # --- Mutable objects.
@@ -144,6 +106,20 @@ def has_effect(function: st.Function) -> bool:
 def may_mutate(function: st.Function) -> bool:
     """Return whether a helper or its callees may mutate the state or its arguments."""
     return _body_has_effect(function, count_guards=False)
+
+
+def caught_raises(context: LoweringContext, *code: Node) -> dict[Span, st.Fail]:
+    """Return the `raise` statements of `code` and its callees that an enclosing `try` catches."""
+    # `caught` has the classes that are handled around the code being lowered, also in its callers.
+    # `raised` has the class of each `raise`; any other `Fail` gets `object`, and is not caught.
+    if not context.caught:
+        return {}
+    return {
+        node.span: node
+        for node in walk_with_callees(*code)
+        if isinstance(node, st.Fail)
+        and issubclass(context.raised.get(node.span, object), context.caught)
+    }
 
 
 def mutating_callees(function: st.Function) -> Iterator[str]:

@@ -19,8 +19,7 @@ from modelcheck.compiler.lowering.core.coercions import (
     is_variadic_tuple,
     unify_tuples,
 )
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import (

@@ -14,8 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import compare, failure, none, presumed
 from modelcheck.compiler.lowering.core.coercions import coerce_tuple
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import as_shape
 from modelcheck.compiler.lowering.core.method_rewrites import is_load
 from modelcheck.compiler.lowering.core.scope import Scope

@@ -9,8 +9,7 @@ from dataclasses import replace
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.access_paths import read_place, selected_field, selector
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.method_rewrites import access_root, is_load
 from modelcheck.compiler.lowering.core.narrowing import is_narrowable
 from modelcheck.compiler.lowering.core.scope import Scope

@@ -12,8 +12,8 @@ from types import FunctionType
 from typing import Final, cast
 
 from modelcheck.compiler.lowering.core import builders, coercions, dispatch, unions
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, is_mutable_inside
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
+from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.method_rewrites import (
     ORDERING_METHODS,

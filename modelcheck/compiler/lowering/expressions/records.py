@@ -10,8 +10,7 @@ from typing import Any, cast
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.arguments import check_evaluation_order
 from modelcheck.compiler.lowering.core.builders import with_value
-from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.narrowing import non_none_members
 from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope

@@ -10,8 +10,8 @@ from modelcheck.compiler.lowering.calls import call_expressions, helper_calls, m
 from modelcheck.compiler.lowering.core import dispatch, type_errors
 from modelcheck.compiler.lowering.core.access_paths import read_place
 from modelcheck.compiler.lowering.core.builders import as_list, compare, integer, reject_iterator
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, caught_raises, has_effect
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
+from modelcheck.compiler.lowering.core.effects import caught_raises, has_effect
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.expressions import lvalues, tuple_unions

@@ -13,8 +13,7 @@ from dataclasses import replace
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.builders import presumed
-from modelcheck.compiler.lowering.core.context import Block, LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import Block, LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type
 from modelcheck.compiler.lowering.expressions.dict_records import (

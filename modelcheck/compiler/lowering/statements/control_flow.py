@@ -11,8 +11,7 @@ from typing import Final, NamedTuple
 
 from modelcheck.compiler.lowering.core import dispatch, narrowing
 from modelcheck.compiler.lowering.core.builders import as_list, none
-from modelcheck.compiler.lowering.core.context import Block, LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import Block, LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.scope import Scope, block_locals
 from modelcheck.compiler.lowering.core.type_errors import format_type

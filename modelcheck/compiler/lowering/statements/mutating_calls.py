@@ -13,8 +13,8 @@ from modelcheck.compiler.lowering.calls.library import lower_popped_item
 from modelcheck.compiler.lowering.core import arguments, dispatch
 from modelcheck.compiler.lowering.core.access_paths import read_place, selected_field
 from modelcheck.compiler.lowering.core.builders import arith, default_value, integer, size
-from modelcheck.compiler.lowering.core.context import LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement, is_mutable_inside
+from modelcheck.compiler.lowering.core.context import LoweringError, NeedsStatement
+from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.compiler.lowering.core.inference import updated_entries
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.core.unions import narrow_operand

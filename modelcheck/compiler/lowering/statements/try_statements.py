@@ -20,8 +20,7 @@ from copy import copy
 from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.context import Block, LoweringError
-from modelcheck.compiler.lowering.core.effects import NeedsStatement
+from modelcheck.compiler.lowering.core.context import Block, LoweringError, NeedsStatement
 from modelcheck.compiler.lowering.core.inference import Fallback
 from modelcheck.compiler.lowering.core.scope import Scope, assigned_names
 from modelcheck.compiler.lowering.core.unions import Builtin, operand_class
