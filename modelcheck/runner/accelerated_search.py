@@ -1,25 +1,27 @@
 """Search a spec on the Python tier with its accelerator (`compiler/accelerator.py`).
 
-The Python *tier* runs the specs that the compiler rejects. If the only obstacle is that an
-iteration order may matter, the compiler can build an *accelerator*: IR that has the tier's states
-and steps, or else an evaluation error. `engine_selection.py` then calls `search_accelerated`, to
-get the tier's result at the speed of the native engine.
+A spec that the compiler rejects runs on CPython, which is called the *Python tier*. If it was
+rejected only because an iteration order may matter, the compiler can still build an *accelerator*:
+a compiled imitation of the spec. `engine_selection.py` then calls `search_accelerated`.
 
-The tier still defines what the spec means, so the search has three stages:
+This is speculative execution with a fallback. The native engine searches the accelerator, and one
+of three things happens:
 
-1. The native engine searches the accelerator, and `TierReplay` repeats each trace on the tier.
-2. If either raises one of `HAND_OVERS`, the result is dropped and the tier searches. A needless
-   *hand-over* only costs time, so it is the right answer to any doubt.
-3. `Result.untested` lists the checks that passed vacuously. That is *advice*, which changes no
-   verdict. Most of it is reported only from the tier, so the tier searches too if that is cheap.
-   Otherwise the advice is marked as cut short.
+1. The accelerator cannot imitate the spec. Its result is discarded, and the tier searches instead.
+   A needless fallback only costs time, so it is the right answer to any doubt.
+2. A check passes vacuously, and the model is small. The tier searches as well, because most
+   warnings about vacuity are reported only from the tier. Its result is normally the one returned.
+3. Otherwise the native result is returned. If it has such warnings, they are removed, and the
+   report says that their analysis was cut short. That changes no verdict.
 
-For example, an action takes `next(iter(self.waiting))` from a dict, and the native engine finds
-that `safe` holds, but only vacuously. In a small model the tier searches again, and its result is
-returned. In a large one the native `holds` is returned, with the vacuity check marked as not run.
+Soundness rests on three guarantees of other modules:
 
-Invariant: the caller and its callbacks get only traces that the tier has confirmed, and only the
-states of the search whose result is returned.
+- For `holds`: the accelerator has the tier's states and steps, or else an evaluation error
+  (`compiler/accelerator.py`). `test_a_generated_spec_has_the_result_of_the_tier` checks this.
+- For `violated`: `TierReplay.adopt` replays every trace on the tier. It raises `HandOver`, the
+  signal to fall back, if a trace does not replay or ends in an evaluation error.
+- For the cross-check, which compares stored states with plain CPython: `HeldSearch` passes on the
+  states of a search only when `accept` is called, so it never sees those of a discarded search.
 
 Tests: `tests/differential/engines/test_accelerator.py`, and `test_accelerated_lassos.py` beside it.
 """
@@ -30,14 +32,15 @@ import time
 from collections.abc import Callable
 from contextlib import closing, suppress
 from dataclasses import replace
-from typing import Final
+from functools import partial
+from typing import Final, NamedTuple
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.engines.native.abi.claim_bits import spec_to_compile
 from modelcheck.engines.native.jit.tiered_compilation import SharedCode
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.settlement import keep_violations
-from modelcheck.limits import PYTHON_STEP_COST, RESOURCE_LIMITS, ProgressObserver
+from modelcheck.limits import PYTHON_STEP_COST, RESOURCE_LIMITS, Progress, ProgressObserver
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.held_search import HeldSearch
 from modelcheck.runner.drivers.interpreted_accelerator import HAND_OVERS, HandOver, interpreted
@@ -47,8 +50,8 @@ from modelcheck.runner.tier_trial import with_order_note
 from modelcheck.semantics.results import vacuity
 from modelcheck.semantics.results.verdict import Advice, Reason, Result
 
-_ADVICE: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
-"""The analysis behind an `untested` entry for a built-in check.  For a claim, it is vacuity."""
+_BUILT_IN_ANALYSES: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
+"""The analysis that warns about each built-in check.  For a user's claim it is `Advice.VACUITY`."""
 
 
 def search_accelerated(
@@ -66,90 +69,126 @@ def search_accelerated(
 
     Raises: `SpecError` if the tier rejects a step of a trace.
     """
-    tier = TierReplay(spec.program, accelerator.module)
-    with closing(HeldSearch(options)) as held:
-        result = _NativeSearch(accelerator, tier, held.options).run(engine_options, observer)
+    with closing(_NativeSearch(spec, accelerator, options)) as native_search:
+        result = native_search.run(engine_options, observer)
         if result is None:
-            held.close()  # The tier may need that memory.
+            native_search.close()  # The tier may need that memory.
             return search_on_tier(options)
 
         advice_start = time.monotonic()
-        advice_cutoff = None
+        warnings = _VacuityWarnings.of(result)
         if engine_options.engine is Engine.NATIVE:  # The user has ruled out a search in Python.
-            advice_cutoff = Reason.NOT_ENCODABLE
-        elif _should_repeat_for_advice(result, options):
-            repeated = HeldSearch(options)  # A search in Python needs no closing.
-            on_tier = search_on_tier(repeated.options)
-            if _supersedes(on_tier, result):
-                repeated.accept()
-                return on_tier
-            advice_cutoff = on_tier.cutoff
-        result = _without_unexplained(result, advice_cutoff)
+            result = warnings.trim(result, cutoff=Reason.NOT_ENCODABLE)
+        elif warnings.justify_tier_search(result, options):
+            tier_search = HeldSearch(options)  # A search in Python needs no closing.
+            tier_result = search_on_tier(tier_search.options)
+            if _supersedes(tier_result, result):
+                tier_search.accept()
+                return tier_result
+            result = warnings.trim(result, cutoff=tier_result.cutoff)
+        else:
+            result = warnings.trim(result, cutoff=None)
+        # Time spent on warnings is given back to later work on verdicts under `--time`.
         result = replace(result, advice_s=result.advice_s + time.monotonic() - advice_start)
-        held.accept(tier.as_searched)
+        native_search.accept()
     return with_order_note(result, spec)
 
 
-class _NativeSearch:
-    """A search of the accelerator, which keeps unconfirmed findings from the caller's callbacks."""
+def _supersedes(tier_result: Result, native_result: Result) -> bool:
+    """Return whether the tier had enough resources for its search, or has found something new."""
+    has_new_violation = bool(tier_result.violated.keys() - native_result.violated.keys())
+    return tier_result.cutoff not in RESOURCE_LIMITS or has_new_violation
 
-    def __init__(self, accelerator: LoadedSpec, tier: TierReplay, options: Options) -> None:
-        self._accelerator, self._tier, self._options = accelerator, tier, options
+
+class _NativeSearch:
+    """A search of the accelerator, which keeps unconfirmed findings from the caller's callbacks.
+
+    Call `run` once, then `accept` if its result is used, and `close` in any case. A new callback
+    in `Options` that receives traces or states must be intercepted in `run`, or in `HeldSearch`.
+    """
+
+    def __init__(self, spec: PreparedSpec, accelerator: LoadedSpec, options: Options) -> None:
+        self._accelerator = accelerator
+        self._caller_options = options
+        self._replay = TierReplay(spec.program, accelerator.module)
+        self._held = HeldSearch(options)
 
     def run(self, engine: EngineOptions, observer: ProgressObserver | None) -> Result | None:
-        """Return the result with the tier's traces, or `None` for a hand-over."""
-        options = replace(self._options, on_violation=self._keep_confirmed, on_compiled=self._share)
-        watcher = observer and (lambda progress: observer(replace(progress, violations=())))
+        """Return the result with the tier's traces, or `None` if the tier must search instead."""
+        options = replace(
+            self._held.options, on_violation=self._on_violation, on_compiled=self._on_compiled
+        )
+        on_progress = partial(self._on_progress, observer) if observer else None
         with suppress(*HAND_OVERS):
-            result = native.explore(interpreted(self._accelerator), options, engine, watcher)
-            return self._tier.adopt(result)
+            # Where the engine needs Python, it must run the accelerator's IR and not the class.
+            program = interpreted(self._accelerator)
+            return self._replay.adopt(native.explore(program, options, engine, on_progress))
         return None
 
-    def _keep_confirmed(self, so_far: Result) -> None:
+    def accept(self) -> None:
+        """Pass the stored states to the caller's `on_searched` and `on_stored`."""
+        self._held.accept(self._replay.as_searched)
+
+    def close(self) -> None:
+        """Release the states that `accept` has not passed on.  A second call does nothing."""
+        self._held.close()
+
+    @staticmethod
+    def _on_progress(observer: ProgressObserver, progress: Progress) -> None:
+        """Report progress without naming violations, which the tier may yet refute."""
+        observer(replace(progress, violations=()))
+
+    def _on_violation(self, so_far: Result) -> None:
         """Save the violations that the tier confirms, in case the search is killed later."""
         for claim in so_far.properties:
-            with suppress(HandOver):
-                confirmed = self._tier.adopt_claim(claim)
-                keep_violations(self._options, confirmed, counts=so_far.statistics)
+            with suppress(HandOver):  # `run` replays the final result, and falls back then.
+                confirmed = self._replay.adopt_claim(claim)
+                keep_violations(self._caller_options, confirmed, counts=so_far.statistics)
 
-    def _share(self, code: SharedCode) -> None:
-        """Offer compiled code for reuse, if it is that of the whole accelerator."""
-        whole = spec_to_compile(self._accelerator.module, self._options.properties)
-        if code.declared == whole and self._options.on_compiled is not None:
-            self._options.on_compiled(code)
-
-
-def _supersedes(on_tier: Result, accelerated: Result) -> bool:
-    """Return whether the tier had enough resources for its search, or has found something new."""
-    has_new_violation = bool(on_tier.violated.keys() - accelerated.violated.keys())
-    return on_tier.cutoff not in RESOURCE_LIMITS or has_new_violation
+    def _on_compiled(self, code: SharedCode) -> None:
+        """Offer compiled code for reuse, if it is that of the module that a hunt would compile."""
+        options = self._caller_options
+        whole = spec_to_compile(self._accelerator.module, options.properties)
+        if code.declared == whole and options.on_compiled is not None:
+            options.on_compiled(code)
 
 
-def _should_repeat_for_advice(result: Result, options: Options) -> bool:
-    """Return whether the tier should search too, to explain the checks that hold vacuously.
+class _VacuityWarnings(NamedTuple):
+    """The entries of the native `Result.untested`, divided by whether they can be reported."""
 
-    Of the entries of `result.untested`, only a `NeverFinal` can be taken over from the accelerator.
-    It just says that no state satisfies `@final`. For the others the tier searches if that fits the
-    rest of the budget for advice. The budget is ignored if the user has selected claims and one of
-    the entries is about a built-in check.
-    """
-    unexplained = {
-        entry.name for entry in result.untested if not isinstance(entry.cause, vacuity.NeverFinal)
-    }
-    is_requested = options.properties is not None and not unexplained.isdisjoint(_ADVICE)
-    is_affordable = result.statistics.generated * PYTHON_STEP_COST <= result.advice_steps
-    return bool(unexplained) and (is_requested or is_affordable)
+    reportable: tuple[vacuity.VacuousPass, ...]
+    """The warnings that no state satisfies `@final`, which need no explanation from the tier."""
+    tier_only: tuple[str, ...]
+    """The names of the claims and built-in checks that have any other warning."""
 
+    @classmethod
+    def of(cls, result: Result) -> _VacuityWarnings:
+        reportable: list[vacuity.VacuousPass] = []
+        tier_only: list[str] = []
+        for entry in result.untested:
+            if isinstance(entry.cause, vacuity.NeverFinal):
+                reportable.append(entry)
+            else:
+                tier_only.append(entry.name)
+        return cls(tuple(reportable), tuple(tier_only))
 
-def _without_unexplained(result: Result, limit: Reason | None) -> Result:
-    """Drop the advice that only the tier can explain, and mark it as cut short by `limit`.
+    def justify_tier_search(self, result: Result, options: Options) -> bool:
+        """Return whether the tier should repeat the search, to give the `tier_only` warnings.
 
-    A `limit` of `None` is reported as the budget for advice.
-    """
-    trimmed = replace(result, untested=())
-    for entry in result.untested:
-        if isinstance(entry.cause, vacuity.NeverFinal):
-            trimmed = replace(trimmed, untested=(*trimmed.untested, entry))
-        else:
-            trimmed = trimmed.without_advice(_ADVICE.get(entry.name, Advice.VACUITY), limit)
-    return trimmed
+        The search must fit into `result.advice_steps`, the remaining budget for work that changes
+        no verdict, unless the user has selected claims and a built-in check has a warning.
+        """
+        is_about_built_in = not _BUILT_IN_ANALYSES.keys().isdisjoint(self.tier_only)
+        is_requested = options.properties is not None and is_about_built_in
+        is_affordable = result.statistics.generated * PYTHON_STEP_COST <= result.advice_steps
+        return bool(self.tier_only) and (is_requested or is_affordable)
+
+    def trim(self, result: Result, *, cutoff: Reason | None) -> Result:
+        """Return `result` without the `tier_only` warnings, and list their analyses as cut short.
+
+        The report gives `cutoff` as the cause, or the budget for advice if it is `None`.
+        """
+        result = replace(result, untested=self.reportable)
+        for name in self.tier_only:
+            result = result.without_advice(_BUILT_IN_ANALYSES.get(name, Advice.VACUITY), cutoff)
+        return result
