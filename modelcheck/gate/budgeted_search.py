@@ -14,17 +14,19 @@ Giving up never yields `holds`: it needs a violation, or a manifest whose violat
 
 `--write` and the gate run the same code, and differ only in the job's expectation:
 
-    expectation            budgets                         gives up on a violation
-    has counts             from 4 times that count         at once: the count cannot match
-    partial (gate only)    1,000, 4,000, 16,000, ...       as below, or if matched or contradicted
-    neither                1,000, then the large ones      once the search is large
+- If the manifest has counts, the first budget is 4 times its number of states, and at least 1,000.
+  A search that exceeds it cannot match the manifest, so it is given up once it has a violation.
+- If nothing is recorded, the first budget is 1,000, and the next is large enough to presume that
+  the model is infinite. A search with a violation is given up only once it is large.
+- If the manifest is partial, the gate tries 1,000, 4,000, 16,000 and so on. It gives up as in the
+  second case, or earlier if the violations match or contradict the recorded ones.
 
-Budgets count states in breadth-first order, whatever the workers or the load. The second row tries
-every budget of the third, so the gate finds just what `--write` recorded. Users' manifests
+Budgets count states in breadth-first order, whatever the workers or the load. The third case tries
+every budget of the second, so the gate finds just what `--write` recorded. Users' manifests
 therefore depend on the constants below.
 
 Tests: `tests/cli/gate/test_unfinished_searches.py`, where
-`test_an_infinite_failing_spec_is_recorded_by_its_violations` takes one spec through all three rows.
+`test_an_infinite_failing_spec_is_recorded_by_its_violations` takes one spec through all cases.
 """
 
 from __future__ import annotations
@@ -67,9 +69,6 @@ def search_with_budgets(
 ) -> BudgetedSearch:
     """Repeat `search` until it finishes, reaches a limit of `options`, or can be given up.
 
-    An attempt is ended either by the budget, or by the first violation.  The second kind spares a
-    large correct model from being searched once for each budget.
-
     `options` must have `keep_going`.  `search` starts afresh at each call, and itself deducts the
     time of earlier attempts.  The caller reuses the returned options for its search with symmetry.
     """
@@ -83,10 +82,8 @@ def search_with_budgets(
         has_temporal_claims=loaded.module.has_temporal_claims(None),
         large_states=_COMPILED_STATES if is_compiled else _PYTHON_TIER_STATES,
     )
-    budget = max(_FIRST_BUDGET, _GROWTH * job.recorded_states)
-    seeks_first_violation = False
-    while options.limits.states is None or budget <= options.limits.states:
-        attempt = _plan_attempt(options, budget, seeks_first_violation=seeks_first_violation)
+    attempt = _Attempt.within_budget(options, max(_FIRST_BUDGET, _GROWTH * job.recorded_states))
+    while options.limits.states is None or attempt.budget <= options.limits.states:
         result = search(attempt.options)
         if attempt.is_final(result):
             return BudgetedSearch(attempt.options, result)
@@ -94,10 +91,7 @@ def search_with_budgets(
             break  # The model is finite, so it needs no budget.
         if policy.can_give_up(result):
             return BudgetedSearch(attempt.options, result, was_given_up=True)
-        # Two such attempts never follow each other, so the budget keeps growing.
-        seeks_first_violation = attempt.options.keep_going and not policy.needs_budget(result)
-        if not seeks_first_violation:
-            budget = policy.next_budget(budget, result.statistics.distinct)
+        attempt = policy.next_attempt(options, attempt, result)
     return BudgetedSearch(options, search(options))
 
 
@@ -106,7 +100,22 @@ class _Attempt(NamedTuple):
 
     options: Options
     budget: int
+    """The limit on states.  An attempt without one carries over that of the attempt before it."""
     planned_stop: Reason
+
+    @classmethod
+    def within_budget(cls, options: Options, budget: int) -> _Attempt:
+        """Return an attempt that goes on after violations, until it has `budget` states."""
+        limits = replace(options.limits, states=budget)
+        return cls(replace(options, limits=limits), budget, planned_stop=Reason.STATES)
+
+    @classmethod
+    def until_violation(cls, options: Options, last_budget: int) -> _Attempt:
+        """Return an attempt that has no budget, but stops at the first violation.
+
+        This spares a large correct model from being searched once for each budget.
+        """
+        return cls(replace(options, keep_going=False), last_budget, planned_stop=Reason.STOPPED)
 
     def is_final(self, result: Result) -> bool:
         """Return whether the check finished, or hit a limit that no larger budget would lift."""
@@ -117,16 +126,12 @@ class _Attempt(NamedTuple):
         return has_ended_otherwise or is_liveness_limited or has_unreplayed_violation
 
     def has_seen_all_states(self, result: Result) -> bool:
-        """Return whether the planned stop cut only a further search for some claim."""
+        """Return whether the main search finished, although the check as a whole was cut short.
+
+        Some claims need a further search after the main one, and the planned stop may end that.
+        """
         was_main_search_cut = result.stopped is self.planned_stop
         return not was_main_search_cut or result.statistics.distinct < self.budget
-
-
-def _plan_attempt(options: Options, budget: int, *, seeks_first_violation: bool) -> _Attempt:
-    if seeks_first_violation:
-        return _Attempt(replace(options, keep_going=False), budget, planned_stop=Reason.STOPPED)
-    limits = replace(options.limits, states=budget)
-    return _Attempt(replace(options, limits=limits), budget, planned_stop=Reason.STATES)
 
 
 class _Policy(NamedTuple):
@@ -148,14 +153,25 @@ class _Policy(NamedTuple):
             return self.has_recorded_counts or self._has_enough_violations(result)
         return self.expected.is_partial and self._is_large(result) and self._has_missed_all(result)
 
-    def needs_budget(self, result: Result) -> bool:
+    def next_attempt(self, options: Options, last: _Attempt, result: Result) -> _Attempt:
+        """Return the attempt that follows `last`, whose `result` did not allow giving up.
+
+        Two `until_violation` attempts never follow each other, so the budget keeps growing.
+        """
+        was_budgeted = last.options.keep_going
+        if was_budgeted and not self._needs_budget(result):
+            return _Attempt.until_violation(options, last.budget)
+        budget = self._next_budget(last.budget, result.statistics.distinct)
+        return _Attempt.within_budget(options, budget)
+
+    def _needs_budget(self, result: Result) -> bool:
         """Return whether the next attempt cannot simply run until its first violation."""
         # Lassos and missing violations are noticed only after a search has ended.
         needs_end = self.expected.is_partial or self.has_temporal_claims
         is_small = result.statistics.distinct < self.large_states
         return bool(result.violated) or (needs_end and is_small)
 
-    def next_budget(self, budget: int, states: int) -> int:
+    def _next_budget(self, budget: int, states: int) -> int:
         """Return the budget that follows a search of `states` states.
 
         Budgets below `large_states` are tried only to reproduce a partial manifest.
