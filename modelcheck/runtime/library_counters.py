@@ -16,15 +16,12 @@ When in doubt, the analysis must keep the zeros.  So attributes are identified b
 reflection or a class without known source may see anything.  The cross-check also uses `find`, so
 it cannot notice a mistake here.
 
-Code outside the libraries' source can read an attribute too.  So each import, builtin and special
-attribute that a library uses counts as reflection, unless it is listed as *blind*: it reveals no
-attribute of its arguments.  Those that only format a value reveal the attributes of objects with a
-`__repr__`, which may be generated, as that of a dataclass is.
+There are two stages.  `_analyse_libraries` reads the source once, and `LibraryCounters.find` then
+walks the objects of each state.  The analysis looks for three ways to see a zero:
 
-An `__eq__` may be generated too.  Two `Counter`s are equal whatever their zeros, but a `Counter`
-and a plain dict are not.  So it counts if the libraries both compare objects and make plain dicts,
-and could put one into the attribute: by assigning to it, or by passing arguments to its class.  A
-dict that the spec itself puts there, or a class that it passes to a library, is not noticed.
+1. The source uses the attribute itself, as in `len(self.users)`: see `_find_accesses`.
+2. It passes the object to code that we cannot read, as in `vars(self)`: see `_external_names`.
+3. A generated `__eq__` compares the attribute with a plain dict: see `_dict_receivers`.
 
 The tests are `test_library_counters.py` and `test_library_state.py` in `tests/verdicts/`.
 """
@@ -49,7 +46,7 @@ from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose,
 _COUNT_METHODS: Final = frozenset({"total", "update", "subtract"})
 """The methods of a `Counter` that treat a zero count like a missing key."""
 # fmt: off
-_BLIND: Final = frozenset({
+_NON_REFLECTIVE: Final = frozenset({
     # Modules, with all their members.
     "__future__", "abc", "annotated_types", "bisect", "collections", "contextlib", "copy",
     "dataclasses", "datetime", "decimal", "enum", "fractions", "functools", "hashlib", "heapq",
@@ -63,27 +60,38 @@ _BLIND: Final = frozenset({
     # Special attributes.
     "__class__", "__init__", "__name__", "__new__", "__post_init__", "__setattr__",
 })
+"""The external code that is known to reveal no attribute of its arguments.
+
+Every other import, builtin and special attribute counts as reflection.  A missing name only adds
+states, but a wrong one can hide a violation.
+"""
 # fmt: on
 _FORMATTING: Final = frozenset({"ascii", "format", "logging", "print", "repr", "str", "warnings"})
-"""The builtins and modules that are blind, except that they call `__repr__`."""
+"""The builtins and modules that reveal attributes only by calling `__repr__`.
+
+That method may be generated, as it is for a dataclass, and then has no source to analyse.
+"""
 _REFLECTIVE_MEMBERS: Final = frozenset(
     {"*", "asdict", "astuple", "attrgetter", "format_map", "getattr", "replace", "vars"}
 )
-"""The members that count as reflection even if they come from a blind module or type.
+"""The members that count as reflection even if they come from a non-reflective module or type.
 
 `dataclasses.replace` is one because it passes every field to `__init__`.
 """
 _COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
-"""The syntax and the methods that call `__eq__`, as `_word` names them."""
+"""The syntax and the methods that call `__eq__`, as `_name_or_kind` names them."""
 _PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
 _PLAIN_DECORATORS: Final = frozenset({"dataclass", "final", "total_ordering"})
 """The decorators that neither call nor keep their class."""
 _INDIRECT_WRITERS: Final = frozenset(
     {"__class__", "__init__", "__setattr__", "classmethod", "cls", "setattr", "type"}
 )
-"""The words by which code may set an attribute without naming either it or its class."""
+"""The names by which code may set an attribute without naming either it or its class."""
 _BUILTINS: Final = frozenset(filter(str.islower, [*vars(builtins), "__builtins__"]))
 """The builtins other than exceptions and constants."""
+
+
+# --- Stage 1: the analysis of the source
 
 
 def _external_names(node: ast.AST, package: str) -> set[str]:
@@ -113,7 +121,7 @@ def _external_names(node: ast.AST, package: str) -> set[str]:
             return set()
 
 
-def _word(node: ast.AST) -> str:
+def _name_or_kind(node: ast.AST) -> str:
     """Return the name that a node uses, or else the node's kind.
 
     A renamed import uses the old name.  An unknown decorator uses its class, which it may keep
@@ -129,10 +137,12 @@ def _word(node: ast.AST) -> str:
 
 
 def _decorator_names(node: ast.ClassDef) -> set[str]:
-    return {_word(getattr(decorator, "func", decorator)) for decorator in node.decorator_list}
+    return {
+        _name_or_kind(getattr(decorator, "func", decorator)) for decorator in node.decorator_list
+    }
 
 
-def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
+def _harmless_nodes(node: ast.AST) -> Iterable[ast.AST]:
     """Return the parts of `node` that only look like reflection, such as `str` in `name: str`."""
     match node:
         # This is a method of a string or a date: `dataclasses.replace` has one positional argument.
@@ -149,7 +159,7 @@ def _blind_nodes(node: ast.AST) -> Iterable[ast.AST]:
             return ()
 
 
-def _dictless_nodes(node: ast.AST) -> Iterable[ast.AST]:
+def _nodes_given_no_dict(node: ast.AST) -> Iterable[ast.AST]:
     """Return the targets and classes in `node` that certainly receive no plain dict from it."""
     match node:
         case (
@@ -158,7 +168,7 @@ def _dictless_nodes(node: ast.AST) -> Iterable[ast.AST]:
                 target, value=ast.Call(_, [], [ast.keyword("default_factory", maker), *_])
             )
             | ast.AnnAssign(target, value=ast.Call(maker))
-        ) if _word(maker) == "Counter":
+        ) if _name_or_kind(maker) == "Counter":
             return [target]
         case (
             ast.AnnAssign(name, value=None | ast.Constant())
@@ -170,10 +180,54 @@ def _dictless_nodes(node: ast.AST) -> Iterable[ast.AST]:
             return ()
 
 
-def _owning_modules(definitions: Iterable[PyObject]) -> set[str]:
-    """Return the modules of classes or functions, apart from Python's own and the checker's."""
-    modules = {str(each.__module__) for each in definitions if not is_standard(each)}
-    return {module for module in modules if module.partition(".")[0] != "modelcheck"}
+class _Accesses(NamedTuple):
+    """The attribute reads and subscripts in the libraries' source, as syntax nodes."""
+
+    reads: dict[ast.AST, str]
+    """Each read of an attribute, such as `self.users`, with the name of the attribute."""
+    count_only: set[ast.AST]
+    """The expressions of which only counts are used: `x` in `x[key]` or in `x.total()`."""
+    generic_callees: set[ast.AST]
+    """The expressions that are subscripted and then called: `Pool` in `Pool[str]()`."""
+
+
+def _find_accesses(nodes: Iterable[ast.AST]) -> _Accesses:
+    accesses = _Accesses(reads={}, count_only=set(), generic_callees=set())
+    for node in nodes:
+        match node:
+            case ast.Call(ast.Subscript(value)):
+                accesses.generic_callees.add(value)
+            case ast.Subscript(value):
+                accesses.count_only.add(value)
+            case ast.Attribute(value, name, ast.Load()):
+                accesses.reads[node] = name
+                if name in _COUNT_METHODS:
+                    accesses.count_only.add(value)
+            case _:
+                pass
+    return accesses
+
+
+def _dict_receivers(
+    nodes: Iterable[ast.AST], names: Mapping[ast.AST, str], accesses: _Accesses
+) -> set[str]:
+    """Return the attributes, classes and functions that may get a plain dict that is compared.
+
+    Two `Counter`s are equal whatever their zeros, but a `Counter` and a plain dict are not.  That
+    matters only if the libraries both compare objects and make plain dicts.  Each of the `names`
+    is then assumed to get one, by an assignment or as an argument, unless its syntax rules it out.
+
+    A dict that the spec itself stores, or a class that it passes to a library, is not noticed.
+    """
+    used = set(names.values())
+    if used.isdisjoint(_COMPARISONS) or used.isdisjoint(_PLAIN_DICTS):
+        return set()
+    ruled_out = set[ast.AST]()
+    for node in nodes:
+        ruled_out.update(_nodes_given_no_dict(node))
+    # `self.users[key] = 1` does not replace `users`, but `Pool[str]({})` does call `Pool`.
+    ruled_out |= (accesses.count_only & accesses.reads.keys()) - accesses.generic_callees
+    return {names[node] for node in names.keys() - ruled_out}
 
 
 class _AttributeUses(NamedTuple):
@@ -184,11 +238,45 @@ class _AttributeUses(NamedTuple):
     inspected: set[str]
     """Those that are used other than by a subscript or one of `_COUNT_METHODS`."""
     external: set[str]
-    """The names of the code without known source that libraries use, other than `_BLIND`."""
-    compares_dicts: bool
-    """Whether an `__eq__` may compare an attribute with a plain dict."""
-    receivers: set[str]
-    """The names of the attributes, classes and functions that may be given such a dict."""
+    """The code without known source that libraries use, other than `_NON_REFLECTIVE`."""
+    dict_receivers: set[str]
+    """The names by which an attribute may get a plain dict that an `__eq__` then compares."""
+
+
+def _analyse_libraries(libraries: Mapping[str, ast.Module]) -> _AttributeUses:
+    """Return how the libraries, taken together, use attributes.  The keys are module names."""
+    nodes: list[ast.AST] = []
+    harmless: set[ast.AST] = set()
+    names: dict[ast.AST, str] = {}  # for the nodes that are not harmless
+    external: set[str] = set()
+    packages: set[str] = set()
+    for module, tree in libraries.items():
+        package = module.partition(".")[0]
+        packages.add(package)
+        for node in ast.walk(tree):  # A parent comes first, so it can mark its children harmless.
+            nodes.append(node)
+            harmless.update(_harmless_nodes(node))
+            if node not in harmless:
+                external |= _external_names(node, package)
+                names[node] = _name_or_kind(node)
+    # A package stays external if it has a part without source, such as a C extension.
+    packages -= {name.partition(".")[0] for name in sys.modules.keys() - libraries.keys()}
+    accesses = _find_accesses(nodes)
+    return _AttributeUses(
+        read=set(accesses.reads.values()),
+        inspected={accesses.reads[node] for node in accesses.reads.keys() - accesses.count_only},
+        external=external - packages - _NON_REFLECTIVE,
+        dict_receivers=_dict_receivers(nodes, names, accesses),
+    )
+
+
+# --- Stage 2: the walk over the objects of a state
+
+
+def _owning_modules(definitions: Iterable[PyObject]) -> set[str]:
+    """Return the modules of classes or functions, apart from Python's own and the checker's."""
+    modules = {str(each.__module__) for each in definitions if not is_standard(each)}
+    return {module for module in modules if module.partition(".")[0] != "modelcheck"}
 
 
 class LibraryCounters:
@@ -204,42 +292,7 @@ class LibraryCounters:
 
     @cached_property
     def _uses(self) -> _AttributeUses:
-        reads: dict[ast.AST, str] = {}
-        counted: set[ast.AST] = set()  # the expressions of which only the counts are used
-        external, packages, blind = set[str](), set[str](), set[ast.AST]()
-        words: dict[ast.AST, str] = {}
-        dictless, generic_callees = set[ast.AST](), set[ast.AST]()
-        for module, tree in self._libraries.items():
-            package = module.partition(".")[0]
-            packages.add(package)
-            for node in ast.walk(tree):  # yields a parent before its children
-                blind.update(_blind_nodes(node))
-                dictless.update(_dictless_nodes(node))
-                if node not in blind:
-                    external |= _external_names(node, package)
-                    words[node] = _word(node)
-                match node:
-                    case ast.Call(ast.Subscript(value)):
-                        generic_callees.add(value)
-                    case ast.Subscript(value):
-                        counted.add(value)
-                    case ast.Attribute(value, name, ast.Load()):
-                        reads[node] = name
-                        if name in _COUNT_METHODS:
-                            counted.add(value)
-                    case _:
-                        pass
-        # A package may have a part without source, such as a C extension.
-        packages -= {name.partition(".")[0] for name in sys.modules.keys() - self._libraries.keys()}
-        inspected = {reads[node] for node in reads.keys() - counted}
-        used = {*words.values()}
-        compares_dicts = bool(used & _COMPARISONS and used & _PLAIN_DICTS)
-        # `self.users[key] = 1` does not replace `users`, but `Pool[str]({})` does call `Pool`.
-        dictless |= (counted & reads.keys()) - generic_callees
-        receivers = {words[node] for node in words.keys() - dictless}
-        return _AttributeUses(
-            {*reads.values()}, inspected, external - packages - _BLIND, compares_dicts, receivers
-        )
+        return _analyse_libraries(self._libraries)
 
     def _may_see_zeros(self, cls: type, modules: set[str], name: str, value: PyObject) -> bool:
         """Return whether a library could see a zero count within `value`.
@@ -254,11 +307,7 @@ class LibraryCounters:
         # have underscores too, so take every suffix that starts with two.
         unmangled = re.findall(r"(?=(__.+))", name)
         writers = {name, *unmangled, cls.__name__, *_INDIRECT_WRITERS}
-        if (
-            self._uses.compares_dicts
-            and cls.__eq__ is not object.__eq__
-            and writers & self._uses.receivers
-        ):
+        if cls.__eq__ is not object.__eq__ and not writers.isdisjoint(self._uses.dict_receivers):
             return True
         # A subscript of any other container may yield a whole `Counter`, so each read counts.
         revealing = self._uses.inspected if type(value) is Counter else self._uses.read
@@ -288,8 +337,8 @@ class LibraryCounters:
                 continue
             modules = _owning_modules(definitions)
             libraries = modules.difference(self._own)
-            # A standard container takes the side of its holder, and any other object that of its
-            # code.
+            # A standard container belongs to a library if its holder does.  Any other object does
+            # if a library defines it, its class or one of its bases.
             is_library = bool(libraries) if modules else is_held
             if is_a(obj, Counter) and (is_library or is_held):
                 counter_ids.add(id(obj))
