@@ -3,14 +3,12 @@
 If no claim notices a mutant, either the claims are weak or the mutation changes nothing.
 `commands/mutate/runner.py` calls `find_difference` to tell which, and to get a trace for the user.
 
-Each *side* runs the code that its own check has compiled, so their layouts may differ. So may their
-states: a mutation that removes the last read of a process's local also removes it from the state.
-They are therefore compared by *views*: the values of the fields as text, without such locals.
-Actions and stuttering steps are ignored.
+The two programs are the *sides* of the comparison (`sides.py`). Their states are compared by
+*views*: the values of the fields, in a form that is the same on both sides. Actions and stuttering
+steps are ignored.
 
 The search keeps pairs of states, and both states of a pair are reached through the same sequence of
-views. So a view that only one side can reach next is a difference. Equal values must have equal
-texts on both engines, or an unchanged spec would differ from itself.
+views. So a view that only one side can reach next is a difference.
 
 For example, a counter has `require(self.n < 2)`, and the mutant has `<=`. The search visits the
 pairs (0, 0), (1, 1) and (2, 2). From there only the mutant reaches 3, so the result is its trace 0,
@@ -22,36 +20,13 @@ Tests: `tests/unit/commands/test_mutants.py`.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Container, Hashable
-from functools import cache, lru_cache
-from itertools import groupby, product, starmap
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from collections.abc import Hashable
+from itertools import product
+from typing import NamedTuple
 
-from modelcheck.engines.model import StepError, Transition
-from modelcheck.engines.native.abi.packing import unpack, unpack_state
-from modelcheck.engines.options import EngineOptions
-from modelcheck.engines.python.choice_enumeration import use_context
-from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.spec_model import SpecModel
-from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.engines.random_walk import PythonStepper, Stepper
-from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.types import Type
-from modelcheck.ir.values import MapValue, Record, Value, canonical_key
-from modelcheck.lang.processes import processes_of
+from modelcheck.commands.mutate.sides import Side
 from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.trace import State, Trace
-
-if TYPE_CHECKING:
-    from modelcheck.engines.native.jit.tiered_compilation import SharedCode
-
-_Local: TypeAlias = tuple[str, str]
-"""The class name of a frame (the record of a suspended process), and a local that it saves."""
-_View: TypeAlias = tuple[str, ...]
-"""The canonical text of each field."""
-
-_MAX_CACHED: Final = 1 << 17
-"""The entries of each cache of decoded values or views, to bound their memory."""
+from modelcheck.semantics.trace import Trace
 
 
 class _Pair(NamedTuple):
@@ -61,6 +36,13 @@ class _Pair(NamedTuple):
     original: PyObject
 
 
+class _Paths(NamedTuple):
+    """The states through which each side reaches a pair, from an initial state on."""
+
+    mutant: list[PyObject]
+    original: list[PyObject]
+
+
 class Difference(NamedTuple):
     """A trace that only one side allows."""
 
@@ -68,179 +50,25 @@ class Difference(NamedTuple):
     is_of_original: bool
 
 
-def saved_locals(program: Program) -> frozenset[_Local]:
-    """Return the locals that the processes of `program` keep in the state."""
-    return frozenset(
-        (location.frame.__name__, slot.attribute)
-        for layout in processes_of(program.spec_class)
-        for location in layout.locations
-        for slot in location.slots
-    )
-
-
-class FieldTexts:
-    """The canonical texts of the values of fields, without the `ignored` locals.
-
-    Unpacking a value costs far more than a step, so all mutants with the same `ignored` share
-    these caches. Those are the locals that only one side saves. Both sides of a comparison must
-    ignore the same ones.
-    """
-
-    def __init__(self, ignored: Container[_Local]) -> None:
-        self._ignored = ignored
-        self._decoders: dict[Type, Callable[[int], str]] = {}
-
-    def decoder(self, type_: Type) -> Callable[[int], str]:
-        """Return the function from the bits of a packed value to its text."""
-
-        @lru_cache(_MAX_CACHED)
-        def decode(bits: int) -> str:
-            return self.of_value(unpack(bits, type_))
-
-        return self._decoders.setdefault(type_, decode)
-
-    def of_value(self, value: Value) -> str:
-        """Return the text of `value`."""
-        return repr(self._shared_part(value) if self._ignored else canonical_key(value))
-
-    def _shared_part(self, value: Value) -> object:
-        """Return a key for `value` without the ignored locals, which are slots of frame records.
-
-        A process's field is a frame or a dict of frames, so no other nesting is searched.
-        """
-        match value:
-            case MapValue(items):
-                return [(canonical_key(key), self._shared_part(item)) for key, item in items]
-            case Record(name, names, values):
-                slots = zip(names, values, strict=True)
-                shared = (item for slot, item in slots if (name, slot) not in self._ignored)
-                return name, *map(canonical_key, shared)
-            case _:
-                return canonical_key(value)
-
-
-class Side:
-    """One of the two programs, run by CPython.  A state is a tuple of interned value ids.
-
-    The spec's code must run within `use_context`, which tells `oneof` and `old` whose step it is.
-    The two sides alternate, so each method enters the context again.
-    """
-
-    def __init__(self, program: Program, texts: FieldTexts) -> None:
-        self._system = TransitionSystem(program)
-        # `None` selects all claims, here and in `NativeSide`. Only the constraints matter.
-        self._stepper: Stepper = PythonStepper(SpecModel(self._system), None)
-        self._has_constraints = bool(program.module.claims_of_kind(ClaimKind.CONSTRAINT))
-
-        def interned_text(field: int, value_id: int) -> str:
-            return texts.of_value(self._system.instances.field_value(field, value_id))
-
-        self._interned_text = cache(interned_text)
-        self._cached_view = lru_cache(_MAX_CACHED)(self._view)
-
-    def moves(self, state: PyObject) -> dict[_View, list[PyObject]]:
-        """Return `state` and its successors by their views; for `None`, the initial states.
-
-        Since `state` is included, a side can stay where it is while the other one stutters.
-        """
-        moves: dict[_View, list[PyObject]] = {}
-        with use_context(self._system.context):
-            stepper = self._stepper
-            steps = stepper.initial_states() if state is None else stepper.successors(state)
-            for target in dict.fromkeys([state, *(after for _, after in steps)]):
-                if target is not None:
-                    moves.setdefault(self._cached_view(target), []).append(target)
-        return moves
-
-    def excludes(self, before: PyObject, after: PyObject) -> bool:
-        """Return whether a constraint ends the search with this step."""
-        if not self._has_constraints:
-            return False
-        with use_context(self._system.context):
-            _, is_excluded = self._stepper.check_step(before, after)
-        return is_excluded
-
-    def orbit(self, state: PyObject) -> Hashable:
-        """Return a key that only symmetric states share."""
-        return state
-
-    def trace(self, path: list[PyObject]) -> Trace:
-        """Replay `path`, without its stuttering steps, in CPython to recover its actions."""
-        system, taken = self._system, list[Transition]()
-        with use_context(system.context):
-            transitions = system.initial_transitions()
-            for state, _ in groupby(path):
-                values = self._values(state)
-                transition, target = next(
-                    (step, after)
-                    for step in transitions
-                    if not isinstance(after := step.target, StepError)
-                    and system.instances.to_values(after) == values
-                )
-                taken.append(transition)
-                transitions = system.successors(target)
-            return Trace(tuple(map(system.to_step, taken)))
-
-    def _values(self, state: PyObject) -> State:
-        return self._system.instances.to_values(state)
-
-    def _view(self, state: PyObject) -> _View:
-        return tuple(starmap(self._interned_text, enumerate(state)))
-
-
-class NativeSide(Side):
-    """One of the two programs, run by the code of its search.  A state is packed into bytes.
-
-    Its methods raise `LayoutOverflow` if a successor does not fit the layout, which is the
-    assignment of fields to bits. The caller then repeats the comparison with two plain `Side`s.
-    """
-
-    def __init__(self, program: Program, texts: FieldTexts, shared: SharedCode) -> None:
-        from modelcheck.runner.drivers.native_simulation import NativeStepper  # loads LLVM
-
-        super().__init__(program, texts)
-        self._code = shared.code
-        with use_context(self._system.context):
-            self._stepper = NativeStepper(
-                self._system, None, EngineOptions(), shared.module, code=shared.code
-            )
-        # The bit offset, mask and decoder of each field.
-        self._fields = [
-            (slot.offset, (1 << slot.width) - 1, texts.decoder(slot.field.type))
-            for slot in shared.code.layout.slots
-        ]
-
-    def orbit(self, state: PyObject) -> Hashable:
-        """Return the representative that the search has stored for `state`."""
-        return self._code.canonicalise(int.from_bytes(state, "little"))
-
-    def _values(self, state: PyObject) -> State:
-        return unpack_state(int.from_bytes(state, "little"), self._code.layout)
-
-    def _view(self, state: PyObject) -> _View:
-        packed = int.from_bytes(state, "little")
-        return tuple(text(packed >> offset & mask) for offset, mask, text in self._fields)
-
-
 def find_difference(mutant: Side, original: Side) -> Difference | None:
     """Return a shortest trace that only the mutant allows, or else only the original, if any.
 
     The search has no limit of its own, so the caller must run it under a `Deadline`.
 
-    Cost: linear in the transitions that the mutant takes before its first step of its own.
+    Cost: linear in the transitions that the mutant takes until one is impossible in the original.
     """
     start = _Pair(None, None)
     queue, parents, orbits = deque([start]), {start: start}, set[Hashable]()
     # A path that only the original allows.  The search goes on, since new behaviour comes first.
     lost_path: list[PyObject] | None = None
 
-    def paths_to(pair: _Pair) -> tuple[list[PyObject], list[PyObject]]:
+    def paths_to(pair: _Pair) -> _Paths:
         of_mutant, of_original = list[PyObject](), list[PyObject]()
         while pair != start:
             of_mutant.append(pair.mutant)
             of_original.append(pair.original)
             pair = parents[pair]
-        return of_mutant[::-1], of_original[::-1]
+        return _Paths(mutant=of_mutant[::-1], original=of_original[::-1])
 
     def is_excluded(before: _Pair, after: _Pair) -> bool:
         by_mutant = mutant.excludes(before.mutant, after.mutant)
@@ -251,20 +79,21 @@ def find_difference(mutant: Side, original: Side) -> Difference | None:
         mutant_moves, original_moves = mutant.moves(pair.mutant), original.moves(pair.original)
         # Views are taken in sorted order, so that the trace is the same with either engine.
         if extra := mutant_moves.keys() - original_moves.keys():
-            path, _ = paths_to(pair)
+            path = paths_to(pair).mutant
             path.append(mutant_moves[min(extra)][0])
             return Difference(mutant.trace(path), is_of_original=False)
         if lost_path is None and (lost := original_moves.keys() - mutant_moves.keys()):
-            _, lost_path = paths_to(pair)
+            lost_path = paths_to(pair).original
             lost_path.append(original_moves[min(lost)][0])
         for view in sorted(mutant_moves):
             for states in product(mutant_moves[view], original_moves[view]):
                 if states in parents:  # Most pairs are known, so look before building a `_Pair`.
                     continue
                 target = _Pair(*states)
-                # If one side has no ignored local, its view determines its state.  Merged pairs
-                # then differ by one permutation, which preserves any difference.  If both sides
-                # have some, the permutations may differ, and a difference can be missed.
+                # Symmetry reduction: skip a pair if both its states are symmetric to those of a
+                # known pair.  That is exact if one side's view shows its whole state, since one
+                # permutation then maps both states.  If the views of both sides omit locals, the
+                # permutations may differ, and a difference can be missed.
                 orbit = mutant.orbit(target.mutant), original.orbit(target.original)
                 if orbit not in orbits and not is_excluded(pair, target):
                     orbits.add(orbit)

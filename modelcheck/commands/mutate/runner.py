@@ -8,15 +8,9 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.commands.mutate.lockstep import (
-    Difference,
-    FieldTexts,
-    NativeSide,
-    Side,
-    find_difference,
-    saved_locals,
-)
+from modelcheck.commands.mutate.lockstep import Difference, find_difference
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation
+from modelcheck.commands.mutate.sides import FieldTexts, NativeSide, Side, saved_locals
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.processes import with_processes
