@@ -152,8 +152,9 @@ def judge_history(
         return _ConsensusBuilder(log, extractor, request, evidence).build(verdicts)
     run, parts = consumers.with_consumers(run, extractor, request)
     log = _split_log(kind, run, parts, extractor)
-    verdicts, members = split_judge.judge_broadcast(log, request, evidence.times)
-    return _BroadcastBuilder(log, extractor, request, evidence, members).build(verdicts)
+    judged = split_judge.judge_broadcast(log, request, evidence.times)
+    builder = _BroadcastBuilder(log, extractor, request, evidence, judged.member_order)
+    return builder.build(judged.verdicts)
 
 
 def _split_log(kind: str, run: Run, parts: Parts, extractor: Extractor) -> SplitLog:

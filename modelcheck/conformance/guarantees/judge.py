@@ -59,7 +59,7 @@ def with_implications(verdicts: Mapping[str, Judgement]) -> dict[str, Judgement]
     The definitions alone do not ensure that.  If a process delivers 2 before 1 and is not a
     destination of 1, only `fifo_with_gaps` compares the two, and `fifo_order` would hold.
 
-    The judges do not call this.  `history.py` does, once it has combined the parts of a log.
+    The judges do not call this.  `split_judge.py` does, once it has combined the parts of a log.
     """
     closed = dict(verdicts)
     for stronger, weaker in _IMPLICATIONS:

@@ -4,10 +4,16 @@ Each part is judged as a run of its own, and the worst verdict on each guarantee
 `fifo_order` holds in partition 0 and is violated in partition 1, it is violated, with a witness
 that starts "with partition 1, ".  A log that is not split has one part.
 
-For broadcast, three things show in no such run: a message that is delivered in two parts, a lost
-message whose part is unknown, and the order between the members of a consumer group.
-`fifo_with_gaps` demands that a sender's messages arrive in order, and `fifo_order` also that none
-is skipped.  At the end, `with_implications` passes each violation on to the stronger guarantees.
+For broadcast, `judge_broadcast` then checks three things that those separate runs cannot show:
+
+1. A receiver gets one message in two parts.  That violates `no_duplication`.
+2. A message is lost, and the log does not name its part.  It may have left a gap in any part, so
+   `fifo_order` and `causal_order`, which forbid gaps, cannot be said to hold.
+3. By their clocks, two members of a consumer group take a sender's messages out of order.  That
+   violates `fifo_with_gaps`, which allows skipping messages but not reordering them.
+
+These checks change different guarantees, so their order does not matter.  `with_implications` must
+come after them all, since it passes each violation on to the stronger guarantees.
 
 A verdict is `outstanding` if only further events could satisfy the guarantee, and `vacuous` if the
 log cannot decide it.  A `holds` with a `reason` is *trivial*: nothing could have broken it.
@@ -19,7 +25,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from dataclasses import replace
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.conformance.guarantees import (
     broadcast,
@@ -53,20 +59,28 @@ Verdicts: TypeAlias = dict[str, Judgement]
 
 @frozen
 class SplitLog:
-    """The events of one abstraction."""
+    """The events of either broadcast or consensus, divided into parts."""
 
     run: Run
     """The processes and their roles, without events."""
     parts: Parts
     events: Sequence[Event]
-    """Those of all parts."""
+    """The events of all parts together."""
     unsplit: Sequences
     """The events of each process in its own order, across all parts."""
     split_key: str | None
     spread: Collection[Hashable]
     """The messages that were sent without a part, and occur in several."""
     scope: Callable[[Hashable], str]
-    """Gives the start of a sentence about a part."""
+    """Returns the words that introduce a witness from a part, such as "with partition 2, "."""
+
+
+class BroadcastJudgement(NamedTuple):
+    """The result of `judge_broadcast`."""
+
+    verdicts: Verdicts
+    member_order: MemberOrder
+    """It has recorded whether the logged times sufficed to order the members of each group."""
 
 
 def judge_consensus(log: SplitLog) -> Verdicts:
@@ -76,8 +90,8 @@ def judge_consensus(log: SplitLog) -> Verdicts:
 
 def judge_broadcast(
     log: SplitLog, request: ClassifyRequest, times: Mapping[Origin, object]
-) -> tuple[Verdicts, MemberOrder]:
-    """Return the verdicts, and the finished comparison of group members by their logged `times`.
+) -> BroadcastJudgement:
+    """Judge each part, and then the log as a whole.  `times` has the logged time of each line.
 
     Raises: `ConfigError` if distinct broadcasts have one ID.
     """
@@ -87,16 +101,10 @@ def judge_broadcast(
         across_parts = _duplicates_across_parts(log)
         verdicts["no_duplication"] = _worse(verdicts["no_duplication"], across_parts)
     if _may_hide_gap(log):
-        reason = f"an undelivered message has no `{log.split_key}`, and may be a gap"
-        for name in ("fifo_order", "causal_order"):
-            if verdicts[name].verdict == "holds":
-                verdicts[name] = Judgement("vacuous", reason=reason)
+        verdicts |= _undecided_orders(log, verdicts)
     if times and verdicts["fifo_with_gaps"].verdict != "violated":
-        for key in sorted(log.parts, key=repr):
-            if inversion := judge.violation(members.inversions(log.parts[key])):
-                verdicts["fifo_with_gaps"] = _in_part(log, key, inversion)
-                break
-    return judge.with_implications(verdicts), members
+        verdicts |= _inversion_between_members(log, members)
+    return BroadcastJudgement(judge.with_implications(verdicts), members)
 
 
 def judge_broadcast_parts(log: SplitLog, request: ClassifyRequest) -> Verdicts:
@@ -167,6 +175,27 @@ def _may_hide_gap(log: SplitLog) -> bool:
         for event in all_events(lost)
         if event.value in overtaken[event.part]
     )
+
+
+def _undecided_orders(log: SplitLog, verdicts: Verdicts) -> Verdicts:
+    """Return `vacuous` in place of each `holds` that a hidden gap would make wrong."""
+    reason = f"an undelivered message has no `{log.split_key}`, and may be a gap"
+    return {
+        name: Judgement("vacuous", reason=reason)
+        for name in ("fifo_order", "causal_order")
+        if verdicts[name].verdict == "holds"
+    }
+
+
+def _inversion_between_members(log: SplitLog, members: MemberOrder) -> Verdicts:
+    """Return the first violation of `fifo_with_gaps` that the clocks show, or no verdict.
+
+    As a side effect, `members` records whether the times that it compared were usable.
+    """
+    for key in sorted(log.parts, key=repr):
+        if inversion := judge.violation(members.inversions(log.parts[key])):
+            return {"fifo_with_gaps": _in_part(log, key, inversion)}
+    return {}
 
 
 def _worse(one: Judgement, other: Judgement) -> Judgement:
