@@ -18,10 +18,10 @@ from modelcheck.conformance.guarantees.errors import (
 from modelcheck.conformance.guarantees.extraction import Extractor, process_patterns
 from modelcheck.conformance.guarantees.run import Group, Parts, Run, Sequences
 from modelcheck.conformance.logs.files import try_read
+from modelcheck.conformance.logs.ignore_options import list_argument
 from modelcheck.conformance.logs.keys import PID_MARKERS, leaves
 from modelcheck.conformance.logs.pids import replace_pid
 from modelcheck.conformance.logs.prefixes import CRASH
-from modelcheck.conformance.logs.shapes import list_argument
 from modelcheck.conformance.logs.templates import EventNamer
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import (

@@ -28,8 +28,9 @@ from modelcheck.conformance.guarantees.run import (
     outputs_of,
     values_of,
 )
+from modelcheck.conformance.logs.ignore_options import ignore_keys_option
 from modelcheck.conformance.logs.keys import leaves
-from modelcheck.conformance.logs.shapes import TIMING, ignore_keys_option
+from modelcheck.conformance.logs.shapes import TIMING
 from modelcheck.conformance.logs.text_formats import trailing_pairs
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import (

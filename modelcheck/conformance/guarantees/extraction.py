@@ -15,8 +15,8 @@ from typing import Any, Final, NamedTuple, TypeAlias, cast
 from modelcheck.conformance.guarantees import partitions
 from modelcheck.conformance.guarantees.errors import ScatteredProcess, unknown_name
 from modelcheck.conformance.guarantees.run import Event, Sequences
+from modelcheck.conformance.logs.ignore_options import matches_any
 from modelcheck.conformance.logs.keys import find_key
-from modelcheck.conformance.logs.shapes import matches_any
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.logs import errors

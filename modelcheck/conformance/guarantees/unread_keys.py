@@ -33,6 +33,13 @@ from typing import TypeAlias
 from modelcheck.conformance.guarantees.consumers import matching
 from modelcheck.conformance.guarantees.extraction import Extractor
 from modelcheck.conformance.logs import shapes
+from modelcheck.conformance.logs.ignore_options import (
+    OUTPUTS,
+    about_keys,
+    ignore_keys_option,
+    is_pair_glob,
+    skipping_glob,
+)
 from modelcheck.conformance.logs.keys import leaves, prefix_fields
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import (
@@ -55,13 +62,13 @@ def drop_ignored(files: Sequence[LogFile], request: ClassifyRequest) -> None:
 
     The extractor reads no event of that name, and the report counts it under the glob.
     """
-    globs = [*filter(shapes.is_pair_glob, request.ignored)]
+    globs = [*filter(is_pair_glob, request.ignored)]
     if not globs:  # Keep the files packed.
         return
     for file in files:
         for entry in file.entries:
             pairs = leaves(prefix_fields(file, entry) | entry.fields)
-            entry.name = shapes.skipping_glob(globs, entry.name, pairs) or entry.name
+            entry.name = skipping_glob(globs, entry.name, pairs) or entry.name
 
 
 def unread_keys(
@@ -80,7 +87,7 @@ def unread_keys(
         settled = {*_read_keys(files, request), *extractor.used_keys(event), *reported}
         counts = _count_values(files, names, settled)
         # A function of `--map` may return any event.
-        may_be_output = event in (*shapes.OUTPUTS, *extractor.log.events)
+        may_be_output = event in (*OUTPUTS, *extractor.log.events)
         suspects = _suspect_keys(counts, settled, request, may_be_output=may_be_output)
         if suspects:
             yield _each_event_counts(event, suspects)
@@ -114,13 +121,13 @@ def _each_event_counts(event: str, suspects: Mapping[str, dict[str, int]]) -> As
             continue
         counted = (f"{excerpt(text)} ({count:,})" for text, count in outcomes.items())
         listings.append(f"{key}: {', '.join(counted)}")
-        if event in shapes.OUTPUTS:  # Skipping an input would hide its loss.
+        if event in OUTPUTS:  # Skipping an input would hide its loss.
             rarest = next(text for text in reversed(outcomes) if text != "absent")
             how_to_skip = f"; if so, skip it, as in --ignore {shell_quote(f'{key}={rarest}')}"
     claim = f"each `{event}` counts, despite {'; '.join(listings)}"
-    option = shapes.ignore_keys_option(suspects)
+    option = ignore_keys_option(suspects)
     fix = f"does one of these values mean a failure? If not, give {option}{how_to_skip}"
-    return shapes.about_keys(Assumption(claim, fix), suspects)
+    return about_keys(Assumption(claim, fix), suspects)
 
 
 def _read_keys(files: Sequence[LogFile], request: ClassifyRequest) -> set[str]:

@@ -30,7 +30,7 @@ from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
 from typing import Final
 
-from modelcheck.conformance.logs import shapes
+from modelcheck.conformance.logs.ignore_options import is_pair_glob, matches_any, skipping_glob
 from modelcheck.conformance.logs.keys import Record
 from modelcheck.conformance.logs.matched_line import MatchedLine, unquoted
 from modelcheck.conformance.logs.patterns import (
@@ -41,10 +41,6 @@ from modelcheck.conformance.logs.patterns import (
 from modelcheck.conformance.logs.prefixes import (
     count_fields,
     prefix_end,
-)
-from modelcheck.conformance.logs.shapes import (
-    matches_any,
-    skipping_glob,
 )
 from modelcheck.logs.errors import UnknownKey, excerpt, line_span
 from modelcheck.logs.events import Origin
@@ -119,7 +115,7 @@ class Ignores:
 
     def __init__(self, globs: Collection[str]) -> None:
         self._globs = globs
-        self._pair_globs = [*filter(shapes.is_pair_glob, globs)]
+        self._pair_globs = [*filter(is_pair_glob, globs)]
         self._text_skips: set[str] = set()
         self._pair_skips: set[str] = set()
 

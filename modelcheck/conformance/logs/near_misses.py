@@ -24,7 +24,7 @@ from glob import escape
 from os.path import commonprefix
 from typing import Final, TypeAlias
 
-from modelcheck.conformance.logs import shapes
+from modelcheck.conformance.logs.ignore_options import ignore_text_option
 from modelcheck.conformance.logs.patterns import EVENTS, MAX_QUOTED_LENGTH
 from modelcheck.conformance.logs.shapes import (
     VARIABLE,
@@ -33,7 +33,6 @@ from modelcheck.logs.entries import (
     Assumption,
 )
 from modelcheck.logs.events import Origin
-from modelcheck.source.quoting import shell_quote
 
 _MAX_KINDS: Final = 8
 """How many kinds the report lists."""
@@ -113,7 +112,7 @@ class NearMisses:
             # Try the widest first.  For `got id=7 twice`, `kind` is `got id=*`, which would also
             # hide the event `got id=8`.  Then `masked`, here `got id=* twice`, may still be safe.
             for globs in ([kind], masked, exact):
-                option = " ".join(_ignore_text_option(glob) for glob in globs)
+                option = " ".join(ignore_text_option(glob) for glob in globs)
                 if len(option) <= room and not any(self._hides_event(glob) for glob in globs):
                     options.append(option)
                     room -= len(option)
@@ -132,10 +131,3 @@ def _common_glob(sentences: list[list[str]]) -> str:
     reversed_rests = [words[len(head) :][::-1] for words in sentences]
     tail = reversed(commonprefix(reversed_rests))  # noqa: RUF071
     return f"{' '.join(head)}*{' '.join(tail)}"
-
-
-def _ignore_text_option(glob: str) -> str:
-    """Spell the option so that it is not taken for `--ignore KEY=VALUE`, which skips events."""
-    if shapes.is_pair_glob(glob):
-        glob = glob.replace("=", "[=]")
-    return f"--ignore {shell_quote(glob)}"

@@ -10,7 +10,7 @@ can see that two matches differ:
 `as_fields` gives the discarded text keys, here `words="status #"` and `status=200`.
 `templates.EventNamer` adds each match to the `Shapes` of its pattern, which in the end reports that
 `status` varies.  The user then *declares* the key harmless with `--ignore-key status`, or skips the
-second line with `--ignore status=500`.  The helpers for these two options are here too.
+second line with `--ignore status=500`.  Both options are described in `ignore_options.py`.
 
 Every undeclared difference must become an error or an `Assumption`, which stops `--strict`.  Only
 a `_MEASUREMENT` is exempt, so widening that expression can let a failure pass.
@@ -22,12 +22,13 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from fnmatch import fnmatchcase
 from functools import lru_cache
 from glob import escape
 from typing import Final
 
+from modelcheck.conformance.logs.ignore_options import about_keys, ignore_keys_option
 from modelcheck.conformance.logs.prefixes import LEVEL_VALUE, TIMESTAMP
 from modelcheck.logs.entries import Assumption
 from modelcheck.logs.errors import UnknownKey, entry_span, excerpt
@@ -35,8 +36,6 @@ from modelcheck.logs.events import Origin
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names, shell_quote
 
-OUTPUTS: Final = ("deliver", "decide")
-"""The events that `--ignore KEY=VALUE` skips without being named: see `skipping_glob`."""
 FEW: Final = 8
 """How many values a message lists at most.  In `count_outcomes`, more than this are "many"."""
 VARIABLE: Final = re.compile(
@@ -104,7 +103,7 @@ class Shapes:
 
     def __init__(self, event: str, pattern: str, declared: Collection[str]) -> None:
         self._scope = "" if event == "deliver" else f"{event}:"
-        """What `--ignore KEY=VALUE` must start with to skip this event: see `skipping_glob`."""
+        """What `--ignore KEY=VALUE` must start with to skip this event."""
         self._subject = f"`{excerpt(pattern)}` matches lines"
         self._declared = declared
         self._levels: set[str] = set()
@@ -193,43 +192,3 @@ class Shapes:
         """Offer to declare the `keys`, or to skip the lines that have one of the `pairs`."""
         ignore = " or ".join(f"--ignore {shell_quote(self._scope + pair)}" for pair in pairs)
         return f"if all are events, give {ignore_keys_option(keys)}; if not, {ignore}"
-
-
-# --- The options `--ignore` and `--ignore-key`
-
-
-def matches_any(text: str, globs: Iterable[str]) -> bool:
-    return any(fnmatchcase(text, glob) for glob in globs)
-
-
-def is_pair_glob(glob: str) -> bool:
-    """Return whether a glob of `--ignore` is a `KEY=VALUE`.  `*a=1` and `a[=]1` only match text."""
-    return "=" in glob.replace("[=]", "") and not glob.startswith("*")
-
-
-def skipping_glob(globs: Iterable[str], event: str, pairs: Iterable[tuple[str, object]]) -> str:
-    """Return the first `--ignore KEY=VALUE` that matches one of an event's `pairs`, or "".
-
-    Skipping a broadcast would hide its loss, so a bare glob applies only to outputs.  For other
-    events the user must write `EVENT:KEY=VALUE`.  Keys and values match in any case.
-    """
-    scopes = (f"{event}:", "") if event.lower() in OUTPUTS else (f"{event}:",)
-    texts = [f"{scope}{key}={value}".lower() for key, value in pairs for scope in scopes]
-    for glob in globs:
-        if glob.startswith(scopes) and any(fnmatchcase(text, glob.lower()) for text in texts):
-            return glob
-    return ""
-
-
-def about_keys(assumption: Assumption, keys: Collection[str]) -> Assumption:
-    """Return the assumption as one that `--ignore-key` with these keys settles."""
-    return assumption._replace(option=ignore_keys_option(keys), keys=tuple(keys))
-
-
-def ignore_keys_option(keys: Iterable[str]) -> str:
-    return f"--ignore-key {list_argument(keys)}"
-
-
-def list_argument(names: Iterable[str]) -> str:
-    """Join names for an option that takes globs.  A `?` stands for a comma within a name."""
-    return shell_quote(",".join(name.replace(",", "?") for name in names))
