@@ -78,8 +78,6 @@ _REFLECTIVE_MEMBERS: Final = frozenset(
 
 `dataclasses.replace` is one because it passes every field to `__init__`.
 """
-_COMPARISONS: Final = frozenset({"Eq", "NotEq", "In", "NotIn", "count", "index", "remove"})
-"""The syntax and the methods that call `__eq__`, as `_name_or_kind` names them."""
 _PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
 _PLAIN_DECORATORS: Final = frozenset({"dataclass", "final", "total_ordering"})
 """The decorators that neither call nor keep their class."""
@@ -211,16 +209,16 @@ def _find_accesses(nodes: Iterable[ast.AST]) -> _Accesses:
 def _dict_receivers(
     nodes: Iterable[ast.AST], names: Mapping[ast.AST, str], accesses: _Accesses
 ) -> set[str]:
-    """Return the attributes, classes and functions that may get a plain dict that is compared.
+    """Return the attributes, classes and functions that may get a plain dict.
 
-    Two `Counter`s are equal whatever their zeros, but a `Counter` and a plain dict are not.  That
-    matters only if the libraries both compare objects and make plain dicts.  Each of the `names`
-    is then assumed to get one, by an assignment or as an argument, unless its syntax rules it out.
+    Two `Counter`s are equal whatever their zeros, but a `Counter` and a plain dict are not.  Any
+    object may be compared, since `match` and the ordering of tuples call `__eq__` too.  If the
+    libraries make plain dicts, each of the `names` is assumed to get one, by an assignment or as an
+    argument, unless its syntax rules it out.
 
     A dict that the spec itself stores, or a class that it passes to a library, is not noticed.
     """
-    used = set(names.values())
-    if used.isdisjoint(_COMPARISONS) or used.isdisjoint(_PLAIN_DICTS):
+    if _PLAIN_DICTS.isdisjoint(names.values()):
         return set()
     ruled_out = set[ast.AST]()
     for node in nodes:

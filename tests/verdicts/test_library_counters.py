@@ -20,6 +20,11 @@ def register(kind): KINDS.append(kind); return kind
 @register
 @dataclass
 class Table:"""
+MATCHING = f"""{RECORD}
+  def is_empty(self):
+    self.empty = Table(dict())
+    match self:
+      case self.empty: return True"""
 
 
 @pytest.mark.parametrize(
@@ -47,6 +52,14 @@ class Table:"""
             "self == Table().reset()",
         ),
         (REGISTERED, "self == KINDS[0]({})"),
+        # All comparisons share one operator node, also with those in annotations.
+        (
+            f"from typing import Annotated\nsize: Annotated[int, 1 == 1]\n{RECORD}",
+            "self == Table({})",
+        ),
+        # These call `__eq__` without `==` or `in`.
+        (f"{RECORD}\n  def __lt__(self, other): return False", "(self, 0) < (Table({}), 1)"),
+        (MATCHING, "self.is_empty()"),
         # These see no zero.
         (RECORD.replace("@dataclass", "@dataclass(eq=True)"), "self.counts[0] == {0: 1}[0]"),
         (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
