@@ -1,8 +1,9 @@
 """The compiler's driver: lower a spec class to typed IR, check it, and link it with the class.
 
-`lower` is the entry point.  If it fails only for *limits*, constructs that do not compile,
-`tiers.py` runs the spec on CPython (the Python tier) and shows them as notes.  A diagnostic that
-`rejects` is an error instead.
+`lower` is the entry point.  It fails with two kinds of diagnostic.  One whose `rejects` is true is
+an error in the spec.  Any other is a *limit*: valid code that does not compile.  If there are only
+limits, `hidden_limits.py` completes their list, and `tiers.py` shows them as notes and runs the
+spec on CPython (the Python tier).
 
 A *round* has three steps, which share a new `LoweringContext`:
 
@@ -16,8 +17,9 @@ example, the first round learns from `self.log.append(1)` that `self.log = []` h
 the second lowers all methods with that type.  An *attempt* is such a series of rounds.  If it
 fails, the next one may use more general lowerings, the *fallbacks*.
 
-An *accelerator* is compiled code for a spec that only its iteration orders keep on the Python tier.
-`lower_for_accelerator` skips the checks of those orders, and `accelerator.py` makes up for them.
+A spec that may observe the iteration order of a set or dict also runs on the Python tier.  If that
+is its only limit, it can still get compiled code, called an *accelerator*.  `lower_for_accelerator`
+skips the checks of those orders, and `accelerator.py` runs them after its own rewrites.
 
 Invariant: a module that `lower` returns has passed the static checks, so it means what the class
 does.
@@ -30,7 +32,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 from functools import partial
@@ -49,9 +50,6 @@ from modelcheck.compiler.lowering.core.context import (
 from modelcheck.compiler.lowering.core.inference import (
     Fallback,
     Inference,
-)
-from modelcheck.compiler.lowering.core.type_errors import (
-    without_unknown_types,
 )
 from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
 from modelcheck.compiler.lowering.declarations import unused
@@ -77,7 +75,6 @@ from modelcheck.loader.declarations.rules import (
     load_refined_spec,
     refines_argument_span,
 )
-from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset
 from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.runtime.searches import Site
@@ -121,26 +118,6 @@ class _PartlyLoweredError(SpecError):
         self.module, self.context = module, context
 
 
-class FirstLimitsError(SpecError):
-    """The limits at which lowering has stopped, without those that they hide."""
-
-    def __init__(self, cause: _PartlyLoweredError, *, differs_in_retry: bool) -> None:
-        super().__init__(*without_unknown_types(cause.diagnostics))
-        self._module, self._context = cause.module, cause.context
-        self.differs_in_retry = differs_in_retry
-        """Whether a retry by `tiers.py` that ignores no annotation could have another result."""
-
-    def complete(self) -> SpecError:
-        """Return the error with all limits.  That costs another lowering and the static checks."""
-        module, context = self._module, self._context
-        # All attempts have ended, so nothing else uses this `Inference`.
-        context.inference.enable_all_fallbacks()  # Report nothing that a fallback would remove.
-        remaining = _remaining_limits(module, context)
-        context.inference.renew_round_budget()  # Recovery reaches more code, and infers more.
-        hidden = _hidden_limits(module.name, context)
-        return SpecError(*self.diagnostics, *remaining, *hidden)
-
-
 class _OrderError(SpecError):
     """Only iteration orders fail the checks, so an accelerator can start from `draft`."""
 
@@ -179,10 +156,30 @@ def lower(
     outcome = run_attempts(run_round, loaded, name)
     if isinstance(outcome, LoadedSpec):
         return outcome
-    error = _clearest_failure(outcome)
-    if finds_hidden_limits and isinstance(error, FirstLimitsError):
-        raise error.complete()
-    raise error
+    error = _clearest_error(outcome)
+    if not isinstance(error, _PartlyLoweredError) or rejects_spec(error):
+        raise error  # An `_OrderError` keeps its draft, which `lower_for_accelerator` reuses.
+    from modelcheck.compiler.hidden_limits import FailedRound, FirstLimitsError  # start-up time
+
+    def rerun(context: LoweringContext) -> None:
+        _check_draft(_lower_bodies(name, context, is_refined=True))
+
+    first_limits = FirstLimitsError(
+        *error.diagnostics,
+        failed=FailedRound(error.module, error.context, rerun),
+        differs_in_retry=any(failure.inference.differs_in_retry for failure in outcome),
+    )
+    if finds_hidden_limits:
+        raise first_limits.complete()
+    raise first_limits
+
+
+def _clearest_error(failures: Sequence[Failure]) -> SpecError:
+    """Return the error with the fewest diagnostics, given the failures in the order of attempts."""
+    errors = [failure.error for failure in failures]
+    if not rejects_spec(errors[0]) and not isinstance(errors[0], _OrderError):
+        errors.reverse()  # On a tie, report the limits that remain once dicts are records.
+    return min(errors, key=lambda error: len(error.diagnostics))
 
 
 def lower_for_accelerator(loaded: LoadedFile, name: str) -> LoadedSpec:
@@ -202,7 +199,7 @@ def lower_for_accelerator(loaded: LoadedFile, name: str) -> LoadedSpec:
     return lower(loaded, name)
 
 
-# --- The steps of a round.
+# --- Step 1: lower the bodies.
 
 
 def _lower_bodies(name: str, context: LoweringContext, *, is_refined: bool) -> _Draft:
@@ -306,6 +303,9 @@ def _lower_refinement(method: Method, context: LoweringContext) -> tuple[Refinem
     return spec_classes.lower_refinement_mapping(method, cls, abstract.module, context), abstract
 
 
+# --- Step 2: check them.
+
+
 def _check_draft(draft: _Draft) -> Typed:
     """Return the module with value semantics: copying an object no longer changes its meaning.
 
@@ -328,11 +328,14 @@ def _check_draft(draft: _Draft) -> Typed:
     raise _OrderError(*diagnostics, draft=draft)
 
 
+# --- Step 3: link the module with its class.
+
+
 def _link(module: Typed, draft: _Draft) -> LoadedSpec:
     """Resolve the strings of a checked module, and join it with its class and abstract specs."""
     context, loaded, refined = draft.context, draft.context.loaded, draft.refined
     searches: dict[Site, tuple[str, Span]] = {}
-    if not loaded.defers_order_checks:  # or else the class's methods do not run
+    if not loaded.defers_order_checks:  # An accelerator never runs the class's methods.
         searches = find_search_sites(with_all_claim_bodies(module), loaded.local_modules())
     pool = string_pool([module])
     context.inference.observe_pool(pool)  # A new string may call for another round.
@@ -371,63 +374,3 @@ def _link(module: Typed, draft: _Draft) -> LoadedSpec:
 
         return with_bound_checks(result, context)
     return result
-
-
-# --- The error to report once all attempts have failed.
-#
-# The spec is not compiled, whatever happens below.  `_hidden_limits` and `_remaining_limits` only
-# add notes, by running passes on incomplete code.  If a pass crashes there, just those are lost.
-
-
-def _clearest_failure(failures: Sequence[Failure]) -> SpecError:
-    """Return the error with the fewest diagnostics, given the failures in the order of attempts.
-
-    An `_OrderError` is returned as it is, since `lower_for_accelerator` reuses its draft.
-    """
-    if not rejects_spec(failures[0].error) and not isinstance(failures[0].error, _OrderError):
-        failures = failures[::-1]  # on a tie, report what remains once dicts are records
-    best = min(failures, key=lambda failure: len(failure.error.diagnostics)).error
-    if not isinstance(best, _PartlyLoweredError) or rejects_spec(best):
-        return best
-    differs_in_retry = any(failure.inference.differs_in_retry for failure in failures)
-    return FirstLimitsError(best, differs_in_retry=differs_in_retry)
-
-
-def _hidden_limits(name: str, failed: LoweringContext) -> list[Diagnostic]:
-    """Lower a spec again with error recovery; return the limits on lines that had none."""
-    from modelcheck.compiler.lowering.error_recovery import ErrorRecovery  # start-up time
-
-    cls, inference = failed.spec_class, failed.inference
-    known_lines = {(limit.span.path, limit.span.line) for limit in failed.diagnostics}
-
-    def is_new_limit(limit: Diagnostic) -> bool:
-        return not limit.rejects and (limit.span.path, limit.span.line) not in known_lines
-
-    with suppress(Exception):  # Lowering may rely on a type that is missing.
-        while True:  # `finish_round` raises if the rounds run out.
-            recovery = ErrorRecovery()
-            visitors = failed.visitors._replace(
-                expression=recovery.lower_expression, recover=recovery.visit_failed
-            )
-            context = LoweringContext(
-                failed.loaded, cls, Instance(cls), visitors, inference=inference
-            )
-            with suppress(SpecError):  # It fails again, as expected.
-                _check_draft(_lower_bodies(name, context, is_refined=True))
-            if inference.finish_round():
-                return list(filter(is_new_limit, recovery.find_limits(context)))
-    return []
-
-
-def _remaining_limits(module: Typed, context: LoweringContext) -> list[Diagnostic]:
-    """Return the compiler's limits that the static checks find in a partly lowered module."""
-    try:
-        violations = check_module(module, context).violations
-    except Exception:  # noqa: BLE001  # The checks may rely on a statement that is missing.
-        return []
-    # A missing statement may be the one that assigns a field.
-    return [
-        violation
-        for violation in at_users_lines(violations, context)
-        if not violation.rejects and not isinstance(violation, FieldsUnset | FieldReadBeforeSet)
-    ]

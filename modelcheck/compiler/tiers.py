@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.compiler.checks.driver import ORDER_DIAGNOSTICS
 from modelcheck.compiler.lowering.declarations.unused import unused_method_warnings
-from modelcheck.compiler.pipeline import FirstLimitsError, LoadedSpec, lower
+from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.compiler.processes import with_written_names, with_written_queries
 from modelcheck.lang.monotonic import is_monotonic
 from modelcheck.lang.processes import processes_of
@@ -107,6 +107,7 @@ def lower_with_inference(file: LoadedFile, name: str) -> LoadedSpec:
         return lower(file, name, finds_hidden_limits=False)
     except SpecError as error:
         best, best_file = error, file
+    from modelcheck.compiler.hidden_limits import FirstLimitsError  # start-up time
     from modelcheck.loader.declarations.ignored_annotations import next_ignored  # start-up time
 
     first = latest = {*best.diagnostics}

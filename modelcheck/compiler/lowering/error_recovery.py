@@ -7,7 +7,7 @@ shown the next:
     with self.lock:          # the first limit, which hides ...
         self.flush()         # ... any limit in `flush`
 
-Once a spec is known not to compile, `pipeline._hidden_limits` lowers it again with the visitors of
+Once a spec is known not to compile, `hidden_limits.py` lowers it again with the visitors of
 `ErrorRecovery`.  They enter the block, and so reach `flush`.  A local that the failed statement
 would have assigned is *poisoned*: code that reads it fails without a diagnostic.
 
@@ -64,14 +64,14 @@ class ErrorRecovery:
     """The visitors for one round of lowering.
 
     Lowering repeats in *rounds* until the inferred types are stable, and each round gets a new
-    instance.  `pipeline._hidden_limits` installs the first two methods, and calls the third:
+    instance.  `hidden_limits.py` installs the first two methods, and calls the third:
 
         lower_expression    for every expression, instead of the usual visitor
         visit_failed        for each statement that has failed, after it has been reported
         find_limits         once, after the last round
 
     A `LoweringError` here only means that one more piece of code cannot be examined, so it is
-    suppressed.  To debug a missing note, remove the `suppress(Exception)` in `_hidden_limits`.
+    suppressed.  To debug a missing note, remove the `suppress(Exception)` in `hidden_limits.py`.
     """
 
     def __init__(self) -> None:

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.compiler import attempts, pipeline, tiers
+from modelcheck.compiler import attempts, hidden_limits, pipeline, tiers
 from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.ir.digest import module_digest
@@ -47,6 +47,7 @@ class Cache(Spec):
 
 def test_a_spec_and_its_accelerator_are_lowered_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pipeline, "LoweringContext", rounds := Mock(wraps=pipeline.LoweringContext))
+    monkeypatch.setattr(hidden_limits, "LoweringContext", rounds)
     text = SPEC.replace("int(self.text)", "1")
     spec = select_tier(load_spec_file(Path("cache.py"), {}, text=text), "Cache")
     assert compile_accelerator(spec).module == compile_accelerator(spec).module
@@ -239,7 +240,7 @@ def test_a_helper_that_only_seems_to_mutate_has_its_released_digest() -> None:
 
 
 def test_hidden_limits_are_found_once_despite_a_retry(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pipeline, "_hidden_limits", search := Mock(return_value=[]))
+    monkeypatch.setattr(hidden_limits, "_limits_from_recovery", search := Mock(return_value=[]))
     spec = compile_table("keys: list[int] = {1}", "self.size = len(bytearray(self.size))")
     assert len(spec.reasons) == 1  # The retry has removed the first limit.
     assert search.call_count == 1
