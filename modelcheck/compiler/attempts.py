@@ -8,7 +8,7 @@ or the error of its last round counts.  Most specs need one attempt.  Further on
   `TypedDict`s, all candidates, and the candidates that do not look like tables.
 - The *fallback*: which constructs get their second, more general lowering.  Its levels are `NONE`,
   `CONVERSIONS`, `OBJECTS` and `STRINGS`.  Each includes those before it.
-- Two switches in `_Settings`, each of which changes at most once.
+- Two workarounds in `_AttemptRunner`, each of which stays on once an attempt has needed it.
 
 Take a spec with `self.inbox = []` and `self.inbox.append({"kind": "ack", "term": 1})`, which later
 reads `m["term"] + 1`.  The first attempt takes the message for a dict, and fails.  The second takes
@@ -29,6 +29,7 @@ from typing import Final, NamedTuple
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.lowering.core.inference import (
+    DictShapes,
     Fallback,
     Inference,
     find_dict_shapes,
@@ -54,6 +55,12 @@ class Failure(NamedTuple):
     inference: Inference
 
 
+class _Abandoned(NamedTuple):
+    """An attempt that needs the fallback `inference.implied`, but has lowered code without it."""
+
+    inference: Inference
+
+
 def run_attempts(
     run_round: Callable[[Inference], LoadedSpec], loaded: LoadedFile, name: str
 ) -> LoadedSpec | list[Failure]:
@@ -61,34 +68,36 @@ def run_attempts(
 
     `run_round` lowers the spec `name` of `loaded` once, or raises `SpecError`.
 
-    The loop ends, since each pass flips a switch for good, takes the next of at most three dict
-    shapes, or raises the fallback.  The list is never empty: an attempt that restarts requests a
-    fallback, so the last one has failed.
+    The outer loop raises the fallback, and the inner one tries at most three dict shapes, so both
+    end.  The list is never empty, because an abandoned attempt asks for a higher fallback.
     """
-    schedule = _Schedule(loaded)
+    # A *retry* is a later compilation by `tiers.py`, which may ignore some annotations.  No
+    # release has stored its IR, so it needs only the most general lowerings.
+    is_retry = loaded.ignored_annotations is not None
+    fallback = max(Fallback) if is_retry else Fallback.NONE
+    runner = _AttemptRunner(run_round, name)
+    starts: dict[Hashable, Inference] = {}  # inferred types to start from, by the dict shapes
     while True:
-        inference = schedule.start_attempt()
-        try:
-            if spec := _run_to_fixpoint(run_round, inference):
-                return spec
-            # A construct requires the fallback `implied`, but code was already lowered without it.
-            schedule.request(inference.implied)
-        except RecursionError:
-            if inference.groups_chains:
-                raise
-            schedule.group_chains()
-            continue
-        except SpecError as error:
-            if rejects_spec(error) and inference.has_undeclared_components:
-                schedule.skip_undeclared_components()
-                continue
-            error.diagnostics = tuple(
-                _as_note_if_uncertain(diagnostic, inference, name)
-                for diagnostic in error.diagnostics
-            )
-            schedule.add_failure(Failure(error, inference))
-        if not schedule.advance(inference):
-            return schedule.failures
+        failures: list[Failure] = []
+        wanted: set[Fallback] = set()  # the higher fallbacks that these attempts could have used
+        shapes = find_dict_shapes(loaded)
+        while shapes is not None:
+            outcome = runner.run(shapes, fallback, start=starts.pop(shapes.choice, None))
+            if isinstance(outcome, LoadedSpec):
+                return outcome
+            inference = outcome.inference
+            if isinstance(outcome, Failure):
+                failures.append(outcome)
+                wanted |= inference.declined  # Some construct has asked for each of these.
+            else:
+                wanted.add(inference.implied)
+            shapes = inference.shapes.next_attempt(inference.record_fields)
+        if not wanted:
+            return failures
+        fallback = min(wanted)
+        # Only this fallback may keep the inferred types, since no stored digest depends on it.
+        if wanted == {Fallback.STRINGS}:
+            starts = _resumed_with_strings(failures)
 
 
 def rejects_spec(error: SpecError) -> bool:
@@ -96,80 +105,53 @@ def rejects_spec(error: SpecError) -> bool:
     return any(diagnostic.rejects for diagnostic in error.diagnostics)
 
 
-class _Settings(NamedTuple):
-    """The choices that no later attempt undoes, which is why the attempts end."""
+class _AttemptRunner:
+    """Runs the attempts for one spec, and keeps what all later attempts inherit."""
 
-    fallback: Fallback
-    groups_chains: bool = False
-    compiles_undeclared_components: bool = True
-
-
-class _Schedule:
-    """The order of attempts: each choice of dict shapes, then all again with a higher fallback."""
-
-    def __init__(self, loaded: LoadedFile) -> None:
-        self._loaded = loaded
-        # A *retry* is a later compilation by `tiers.py`, which may ignore some annotations.  No
-        # release has stored its IR, so it needs only the most general lowerings.
-        is_retry = loaded.ignored_annotations is not None
-        self._settings = _Settings(max(Fallback) if is_retry else Fallback.NONE)
-        self._shapes = find_dict_shapes(loaded)
-        self.failures: list[Failure] = []
-        """The failed attempts with the current fallback."""
-        self._wanted: set[Fallback] = set()
-        """The higher fallbacks that the attempts with the current one could have used."""
-        self._resumed: dict[Hashable, Inference] = {}
-        """Inferred types to start from, by the choice of dict shapes."""
+    def __init__(self, run_round: Callable[[Inference], LoadedSpec], name: str) -> None:
+        self._run_round = run_round
+        self._name = name
+        self._groups_chains = False
+        """Whether long `elif` chains are regrouped.  That needs less stack, but changes the IR."""
+        self._skips_undeclared_components = False
+        """Whether components without an annotation are left to CPython, which has fewer rules."""
         self._certain: dict[tuple[str, Span], bool] = {}
-        """The storage of `Inference.is_certain`, which all attempts share."""
+        """The storage of `Inference.is_certain`."""
 
-    def start_attempt(self) -> Inference:
-        """Return the `Inference` for an attempt with the current choices."""
-        settings = self._settings
-        return self._resumed.pop(self._shapes.choice, None) or Inference(
-            shapes=self._shapes,
+    def run(
+        self, shapes: DictShapes, fallback: Fallback, start: Inference | None
+    ) -> LoadedSpec | Failure | _Abandoned:
+        """Run an attempt, from the types in `start` if there is one.
+
+        If a workaround applies to its failure, turn that on and run it again from scratch.
+        """
+        inference = start or self._new_inference(shapes, fallback)
+        while True:
+            try:
+                return _run_to_fixpoint(self._run_round, inference)
+            except RecursionError:
+                if inference.groups_chains:
+                    raise
+                self._groups_chains = True
+            except SpecError as error:
+                if not (rejects_spec(error) and inference.has_undeclared_components):
+                    error.diagnostics = tuple(
+                        _as_note_if_uncertain(diagnostic, inference, self._name)
+                        for diagnostic in error.diagnostics
+                    )
+                    return Failure(error, inference)
+                self._skips_undeclared_components = True
+            inference = self._new_inference(shapes, fallback)
+
+    def _new_inference(self, shapes: DictShapes, fallback: Fallback) -> Inference:
+        return Inference(
+            shapes=shapes,
             certain=self._certain,
-            requested=settings.fallback,
-            groups_chains=settings.groups_chains,
-            compiles_undeclared_components=settings.compiles_undeclared_components,
-            differs_in_retry=not settings.compiles_undeclared_components,
+            requested=fallback,
+            groups_chains=self._groups_chains,
+            compiles_undeclared_components=not self._skips_undeclared_components,
+            differs_in_retry=self._skips_undeclared_components,
         )
-
-    def group_chains(self) -> None:
-        """Regroup long `elif` chains from now on.  That needs less stack, but changes the IR."""
-        self._settings = self._settings._replace(groups_chains=True)
-
-    def skip_undeclared_components(self) -> None:
-        """Leave components without an annotation to CPython, where fewer rules apply to them."""
-        self._settings = self._settings._replace(compiles_undeclared_components=False)
-
-    def request(self, fallback: Fallback) -> None:
-        self._wanted.add(fallback)
-
-    def add_failure(self, failure: Failure) -> None:
-        self.failures.append(failure)
-        # `declined` has the higher fallbacks that some construct has asked for and done without.
-        self._wanted |= failure.inference.declined
-
-    def advance(self, last: Inference) -> bool:
-        """Move on to the choices after those of the attempt `last`; return whether any are left."""
-        if other_shapes := last.shapes.next_attempt(last.record_fields):
-            self._shapes = other_shapes
-            return True
-        if not self._wanted:
-            return False
-        self._raise_fallback()
-        return True
-
-    def _raise_fallback(self) -> None:
-        """Start again from the first dict shapes, with the lowest fallback that was wanted."""
-        self._settings = self._settings._replace(fallback=min(self._wanted))
-        self._shapes = find_dict_shapes(self._loaded)
-        # Only this fallback may keep the inferred types, since no stored digest depends on it.
-        if self._wanted == {Fallback.STRINGS}:
-            self._resumed = _resumed_with_strings(self.failures)
-        self.failures.clear()
-        self._wanted.clear()
 
 
 def _resumed_with_strings(failures: list[Failure]) -> dict[Hashable, Inference]:
@@ -185,8 +167,8 @@ def _resumed_with_strings(failures: list[Failure]) -> dict[Hashable, Inference]:
 
 def _run_to_fixpoint(
     run_round: Callable[[Inference], LoadedSpec], inference: Inference
-) -> LoadedSpec | None:
-    """Repeat the passes, failed or not, while they infer something; `None` asks for a restart.
+) -> LoadedSpec | _Abandoned:
+    """Run rounds until one infers nothing new; return its result, or raise its error.
 
     `finish_round` returns whether the types are final, and raises `SpecError` if they diverge.
     """
@@ -199,7 +181,7 @@ def _run_to_fixpoint(
         else:
             if inference.finish_round():
                 return result
-    return None
+    return _Abandoned(inference)
 
 
 def _as_note_if_uncertain(diagnostic: Diagnostic, inference: Inference, name: str) -> Diagnostic:
