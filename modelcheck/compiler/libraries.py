@@ -21,8 +21,8 @@ from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Final
 
+from modelcheck.compiler.python_tier.frame_inspection import value_of
 from modelcheck.compiler.python_tier.installed_sources import imported_packages
-from modelcheck.compiler.python_tier.logging_flow import value_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile

@@ -30,6 +30,11 @@ from operator import itemgetter
 from types import FrameType
 from typing import Final
 
+from modelcheck.compiler.python_tier.frame_inspection import (
+    SourceIndex,
+    value_of,
+    variables,
+)
 from modelcheck.compiler.python_tier.input_reads import (
     Read,
     call_diagnostic,
@@ -48,11 +53,6 @@ from modelcheck.compiler.python_tier.input_sources import (
     sets_seed,
     source_behind,
     source_of,
-)
-from modelcheck.compiler.python_tier.logging_flow import (
-    SourceIndex,
-    value_of,
-    variables,
 )
 from modelcheck.loader.execution import UserModule
 from modelcheck.runtime.structure import PyObject

@@ -25,16 +25,16 @@ from traceback import walk_stack
 from types import FrameType, ModuleType
 from typing import Final
 
+from modelcheck.compiler.python_tier.frame_inspection import (
+    SourceIndex,
+    resolve,
+    variables,
+)
 from modelcheck.compiler.python_tier.input_sources import (
     DATE_METHODS,
     Source,
 )
-from modelcheck.compiler.python_tier.logging_flow import (
-    SourceIndex,
-    is_only_logged,
-    resolve,
-    variables,
-)
+from modelcheck.compiler.python_tier.logging_flow import is_only_logged
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
 from modelcheck.lang.order import is_a
 from modelcheck.loader.errors.checks import ExternalInput

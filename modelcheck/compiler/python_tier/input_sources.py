@@ -28,8 +28,8 @@ from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.python_tier.effects import last_name
+from modelcheck.compiler.python_tier.frame_inspection import value_of
 from modelcheck.compiler.python_tier.installed_sources import imported_packages
-from modelcheck.compiler.python_tier.logging_flow import value_of
 from modelcheck.compiler.python_tier.observations import PLAIN_MODULES, unknown_imports
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
 from modelcheck.lang.order import is_a
