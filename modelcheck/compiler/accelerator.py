@@ -1,4 +1,4 @@
-"""Compile a spec that only its iteration orders keep on the Python tier, under that tier's rules.
+"""Compile a spec that depends on iteration orders, so that it has the same states as on CPython.
 
 Compiled sets and dicts have no order, so the compiler refuses a spec that may observe one, as
 `next(iter(self.waiting))` does.  Such a spec runs on CPython: the *Python tier*.  To search it
@@ -28,6 +28,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.iteration_order import check_order_independence
@@ -84,13 +85,13 @@ def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> Load
     module = _without_symmetry(module)
 
     orders = StoredOrders(module, description, lowered.classes)
-    merges_states = orders.has_counter or _tier_may_store_sharing(module, description)
-    if merges_states:
-        obstacles = [*_merge_observers(module, description, has_counter=orders.has_counter)]
+    merge = _find_state_merge(module, description, has_counter=orders.has_counter)
+    if merge is not None:
+        obstacles = [*_merge_observers(module, merge)]
         if obstacles or keeps_counts:
             raise _RefusalError(*obstacles)
     rewritten = _first_accepted_rewrite(orders, spec.reasons)
-    return replace(lowered, module=rewritten, merges_tier_states=merges_states)
+    return replace(lowered, module=rewritten, merges_tier_states=merge is not None)
 
 
 def _with_claims_of(original: Module, lowered: Typed) -> Typed:
@@ -105,7 +106,6 @@ def _with_claims_of(original: Module, lowered: Typed) -> Typed:
 
 def _first_accepted_rewrite(orders: StoredOrders, reasons: Sequence[Diagnostic]) -> Typed:
     """Return the fastest form of a module that observes no unknown order, or raise `SpecError`."""
-    orders.reject_dict_records()
     remaining: Sequence[Diagnostic] = ()
     for rewrite in orders.rewrites():
         try:
@@ -138,32 +138,62 @@ def _declaration_obstacles(module: Module, description: SpecDescription) -> Iter
         yield NoAccelerator("`vars` or `__dict__`", "name each attribute instead", span=module.span)
 
 
-def _merge_observers(
+class _StateMerge(NamedTuple):
+    """Why the accelerator may have one state where the tier has several."""
+
+    cause: str
+    """The construct that makes the tier distinguish them, as a diagnostic names it."""
+    hint: str
+    changes_happened: bool
+    """Whether `happened` may then have another value than on the tier."""
+
+
+def _find_state_merge(
     module: Module, description: SpecDescription, *, has_counter: bool
-) -> Iterator[Diagnostic]:
+) -> _StateMerge | None:
+    """Return why states may be merged, or `None` if the accelerator has exactly the tier's."""
+    if has_counter:
+        hint = "loop over all its possible keys, and look each up"
+        return _StateMerge("an iterated `Counter`", hint, changes_happened=True)
+    if _tier_may_store_sharing(module, description):
+        hint = "compare the keys of objects instead of using `is`"
+        # If the tier stores equal records as one object, it merges the same states.
+        tier_shares_equal_records = description.observations.may_presume_values
+        return _StateMerge("`is`", hint, changes_happened=not tier_shares_equal_records)
+    return None
+
+
+def _tier_may_store_sharing(module: Module, description: SpecDescription) -> bool:
+    """Return whether the tier may distinguish states by which immutable objects are shared.
+
+    The test is `test_an_identity_test_of_objects_merges_only_the_sharing_of_frozen_records`.
+    """
+    uses_is_operator = description.observations.compares_identities
+    return uses_is_operator and any(map(_is_immutable_object, module.stored_types()))
+
+
+def _is_immutable_object(type_: ty.Type) -> bool:
+    return isinstance(type_, ty.RecordType | ty.ListType) and not ty.is_mutable(type_)
+
+
+def _merge_observers(module: Module, merge: _StateMerge) -> Iterator[Diagnostic]:
     """Yield what compares two states, and so would notice that they have been merged.
 
     A step between merged states becomes a stutter, and a step to one of them matches `happened`
     for an action that leads to the other.  The test is
     `test_states_are_not_merged_if_it_matters_whether_a_step_stutters`.
     """
-    cause, hint = "`is`", "compare the keys of objects instead of using `is`"
-    if has_counter:
-        cause, hint = "an iterated `Counter`", "loop over all its possible keys, and look each up"
     lines = (line for claim in module.claims for line in claim.function.body)
     nodes = [*walk_with_callees(*lines)]
     observers = {
         **module.stutter_observers(),
         "`possible`": [node.span for node in nodes if isinstance(node, Possible)],
     }
-    # If the tier stores equal records as one object, it merges the same states, except for the
-    # orders of a `Counter`.  `happened` then means the same on both.
-    tier_shares_equal_records = description.observations.may_presume_values
-    if has_counter or not tier_shares_equal_records:
+    if merge.changes_happened:
         observers["`happened`"] = [node.span for node in nodes if isinstance(node, Happened)]
     for what, spans in observers.items():
         if spans:
-            yield NoAccelerator(f"{what} beside {cause}", hint, span=spans[0])
+            yield NoAccelerator(f"{what} beside {merge.cause}", merge.hint, span=spans[0])
 
 
 def _late_choices(module: Module) -> Iterator[Diagnostic]:
@@ -202,19 +232,6 @@ def _lines_of(reason: Diagnostic) -> set[tuple[str, int]]:
     if isinstance(reason, checks.OrderDependence):
         lines.add((reason.collection.span.path, reason.collection.span.line))
     return lines
-
-
-def _tier_may_store_sharing(module: Module, description: SpecDescription) -> bool:
-    """Return whether the tier may distinguish states by which immutable objects are shared.
-
-    The test is `test_an_identity_test_of_objects_merges_only_the_sharing_of_frozen_records`.
-    """
-    uses_is_operator = description.observations.compares_identities
-    return uses_is_operator and any(map(_is_immutable_object, module.stored_types()))
-
-
-def _is_immutable_object(type_: ty.Type) -> bool:
-    return isinstance(type_, ty.RecordType | ty.ListType) and not ty.is_mutable(type_)
 
 
 def _without_symmetry(module: Typed) -> Typed:

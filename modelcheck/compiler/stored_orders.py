@@ -126,7 +126,7 @@ class StoredOrders:
         """Return the order mask that an attribute has wherever its record is stored."""
         return self._description.order_mask(self._classes.get(record, tuple), attribute)
 
-    def reject_dict_records(self) -> None:
+    def _reject_dict_records(self) -> None:
         """Raise `SpecError` if the tier stores the order of a dict that is compiled as a record."""
         for field, part in self._kept:
             if ty.is_dict_record(part):
@@ -137,8 +137,9 @@ class StoredOrders:
         """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower.
 
         Each starts from the same module, and raises `SpecError` when called if it does not apply.
-        Requires: `reject_dict_records` has passed.
+        Raises: `SpecError`, before it yields any, if the order of a dict record is stored.
         """
+        self._reject_dict_records()
         module = self._module
         stored = [kept for kept in self._kept if kept.is_mutable_dict]
         # By variable: list just these fields, and then the local dicts as well.
