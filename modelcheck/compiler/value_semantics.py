@@ -80,20 +80,11 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
         lowered = insert_defaults(lowered)
 
     graph = CallGraph()
-    unshared = _without_references(lowered, context, graph)
-    # An object that is still shared may be one that a process holds across a `yield`.
-    held = _alias_violations(unshared.violations)
-    if held and _request_stronger_rewrites(context.inference):
-        keyed = _with_keyed_frames(lowered, context, graph) or unshared
-        unshared = Checked(keyed.module, with_saved_locals(keyed.violations, keyed.module))
-
-    module, violations = _with_known_orders(unshared, context)
-    is_fixed_by_stage_3 = bool(held) and not unshared.non_order_violations
-    if is_fixed_by_stage_3 and violations:
-        # Only order violations are left, which would promise an accelerator.  But that cannot use
-        # stage 3: `test_a_held_object_is_named_if_it_prevents_the_acceleration`.
-        held_locals = with_saved_locals(held, lowered)  # the same notes, naming the user's locals
-        violations = (*violations, *map(as_held_object, held_locals))
+    resolved = _without_references(lowered, context, graph)
+    if _alias_violations(resolved.violations) and _request_object_fallback(context.inference):
+        module, violations = _retry_with_keyed_frames(lowered, resolved, context, graph)
+    else:
+        module, violations = _with_known_orders(resolved, context)
 
     if has_record_places(with_all_claim_bodies(module)):
         module = eliminate_record_places(module)
@@ -104,11 +95,25 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
     return Checked(module, violations)
 
 
-def _request_stronger_rewrites(inference: Inference) -> bool:
-    """Return whether they are on.  If not, and this attempt fails, `attempts.py` retries with them.
+def with_all_claim_bodies(module: Typed) -> Typed:
+    """Add temporal, fairness and refinement bodies as claims, so that the same checks apply.
+
+    The result is only for analyses.  A search of it would check those bodies as real claims.
+    """
+    bodies = [body for claim in module.temporal for body in claim.bodies]
+    bodies += [constraint.function for constraint in module.fair]
+    claims = [Claim(ClaimKind.STEP_INVARIANT, body, over_steps=True) for body in bodies]
+    claims += map(spec_classes.mapping_as_claim, module.refinements)
+    return Typed(replace(module, claims=(*module.claims, *claims))) if claims else module
+
+
+def _request_object_fallback(inference: Inference) -> bool:
+    """Return whether `Fallback.OBJECTS` is on; if not, ask `attempts.py` for it after a failure.
+
+    Here it allows stage 3, and the more precise forms of stages 2 and 4.
 
     Call it only once a simpler rewrite has failed.  Stores identify a spec by its IR, so a spec
-    that compiles without them must keep doing so:
+    that compiles without it must keep doing so:
     `test_a_spec_that_compiles_without_following_lists_keeps_its_released_digest`.
     """
     return inference.uses(Fallback.OBJECTS)
@@ -122,30 +127,6 @@ def _allows_presumptions(loaded: LoadedFile) -> bool:
 def _has_failed_presumption(loaded: LoadedFile) -> bool:
     """Return whether the spec is being compiled again because a search has refuted a guess."""
     return loaded.presumed_integers == frozenset()  # It is `None` if the command makes no guesses.
-
-
-def _without_references(lowered: Typed, context: LoweringContext, graph: CallGraph) -> Checked:
-    """Replace references by their places, and run the general checks (stage 2)."""
-    # The cache only saves time: an accelerator checks the same `lowered` with a copy of `context`.
-    if context.resolved_aliases is None:
-        context.resolved_aliases = _resolve_aliases(lowered, graph, context.inference)
-    module, aliases = context.resolved_aliases
-    violations = _run_checks(with_all_claim_bodies(module), graph, aliases, context.loaded)
-    return Checked(module, violations)
-
-
-def _with_known_orders(checked: Checked, context: LoweringContext) -> Checked:
-    """Turn `OrderedDict`s into lists and recheck the orders (stage 4); other violations stay."""
-    module, others = checked.module, checked.non_order_violations
-    has_association_lists = context.has_ordered_dicts and not others
-    if has_association_lists:
-        module = _without_ordered_dicts(module, context)
-    if context.loaded.defers_order_checks:
-        return Checked(module, others)
-    has_order_violations = len(others) < len(checked.violations)
-    if has_association_lists or has_order_violations:
-        return _refine_order(module, others, context)
-    return checked
 
 
 def _stores_list_in_tuple(module: Module) -> bool:
@@ -178,18 +159,35 @@ def _run_checks(
     )
 
 
+def _alias_violations(violations: Iterable[Diagnostic]) -> list[Diagnostic]:
+    return [error for error in violations if isinstance(error, ALIAS_DIAGNOSTICS)]
+
+
+# --- Stage 2: references.
+
+
+def _without_references(lowered: Typed, context: LoweringContext, graph: CallGraph) -> Checked:
+    """Replace references by their places, and run the general checks."""
+    # The cache only saves time: an accelerator checks the same `lowered` with a copy of `context`.
+    if context.resolved_aliases is None:
+        context.resolved_aliases = _resolve_aliases(lowered, graph, context.inference)
+    module, aliases = context.resolved_aliases
+    violations = _run_checks(with_all_claim_bodies(module), graph, aliases, context.loaded)
+    return Checked(module, violations)
+
+
 def _resolve_aliases(
     original: Typed, graph: CallGraph, inference: Inference
 ) -> tuple[Typed, tuple[Diagnostic, ...]]:
     """Replace references by places until no mutation has an alias; return the aliases left."""
     module = original
-    is_precise = inference.fallback >= Fallback.OBJECTS  # The stronger rewrites are already on.
+    is_precise = inference.fallback >= Fallback.OBJECTS  # This does not request the fallback.
     aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
     # The second try also follows objects through temporary lists.  Each starts from the original.
     for by_keys in (False, True):
         if not _alias_violations(aliases):
             break
-        if by_keys and not _request_stronger_rewrites(inference):
+        if by_keys and not _request_object_fallback(inference):
             break
         from modelcheck.compiler.references.propagation import resolve_references  # start-up time
 
@@ -199,6 +197,25 @@ def _resolve_aliases(
             module = resolved
             aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
     return module, aliases
+
+
+# --- Stage 3: objects that a process holds across a `yield`.
+
+
+def _retry_with_keyed_frames(
+    lowered: Typed, resolved: Checked, context: LoweringContext, graph: CallGraph
+) -> Checked:
+    """Run stages 3 and 4, given the input of stage 2 and its result, which still has aliases."""
+    keyed = _with_keyed_frames(lowered, context, graph) or resolved
+    keyed = Checked(keyed.module, with_saved_locals(keyed.violations, keyed.module))
+    result = _with_known_orders(keyed, context)
+    if keyed.non_order_violations or not result.violations:
+        return result
+    # Only order violations are left, which callers take to mean that an accelerator is possible.
+    # But an accelerator cannot use stage 3, so report the aliases that it would still have:
+    # `test_a_held_object_is_named_if_it_prevents_the_acceleration`.
+    held = with_saved_locals(_alias_violations(resolved.violations), lowered)
+    return Checked(result.module, (*result.violations, *map(as_held_object, held)))
 
 
 def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph) -> Checked | None:
@@ -229,8 +246,21 @@ def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph
     return Checked(result, violations)
 
 
-def _alias_violations(violations: Iterable[Diagnostic]) -> list[Diagnostic]:
-    return [error for error in violations if isinstance(error, ALIAS_DIAGNOSTICS)]
+# --- Stage 4: iteration orders.
+
+
+def _with_known_orders(checked: Checked, context: LoweringContext) -> Checked:
+    """Turn `OrderedDict`s into lists and recheck the orders; other violations stay."""
+    module, others = checked.module, checked.non_order_violations
+    has_association_lists = context.has_ordered_dicts and not others
+    if has_association_lists:
+        module = _without_ordered_dicts(module, context)
+    if context.loaded.defers_order_checks:
+        return Checked(module, others)
+    has_order_violations = len(others) < len(checked.violations)
+    if has_association_lists or has_order_violations:
+        return _refine_order(module, others, context)
+    return checked
 
 
 def _without_ordered_dicts(module: Typed, context: LoweringContext) -> Typed:
@@ -261,7 +291,7 @@ def _refine_order(
     extended = _recheck_orders(module, others, follows_calls=True)
     if extended.violations:  # Both fail, so report only what the more precise one finds.
         return extended
-    if _request_stronger_rewrites(context.inference):
+    if _request_object_fallback(context.inference):
         return extended
     return plain  # This attempt fails, and the requested one gets `extended`.
 
@@ -274,15 +304,3 @@ def _recheck_orders(
     refined = refine_order(module, follows_calls=follows_calls)
     kept = (*others, *check_orders(with_all_claim_bodies(refined), tracks_lists=follows_calls))
     return Checked(refined, tuple(sorted(kept, key=lambda error: (error.span, error.code))))
-
-
-def with_all_claim_bodies(module: Typed) -> Typed:
-    """Add temporal, fairness and refinement bodies as claims, so that the same checks apply.
-
-    The result is only for analyses.  A search of it would check those bodies as real claims.
-    """
-    bodies = [body for claim in module.temporal for body in claim.bodies]
-    bodies += [constraint.function for constraint in module.fair]
-    claims = [Claim(ClaimKind.STEP_INVARIANT, body, over_steps=True) for body in bodies]
-    claims += map(spec_classes.mapping_as_claim, module.refinements)
-    return Typed(replace(module, claims=(*module.claims, *claims))) if claims else module
