@@ -78,7 +78,6 @@ _REFLECTIVE_MEMBERS: Final = frozenset(
 
 `dataclasses.replace` is one because it passes every field to `__init__`.
 """
-_PLAIN_DICTS: Final = frozenset({"Dict", "DictComp", "dict", "defaultdict", "OrderedDict"})
 _PLAIN_DECORATORS: Final = frozenset({"dataclass", "final", "total_ordering"})
 """The decorators that neither call nor keep their class."""
 _INDIRECT_WRITERS: Final = frozenset(
@@ -166,6 +165,7 @@ def _nodes_given_no_dict(node: ast.AST) -> Iterable[ast.AST]:
                 target, value=ast.Call(_, [], [ast.keyword("default_factory", maker), *_])
             )
             | ast.AnnAssign(target, value=ast.Call(maker))
+            | ast.Call(ast.Name() as target, [ast.Call(maker)], [])
         ) if _name_or_kind(maker) == "Counter":
             return [target]
         case (
@@ -212,14 +212,12 @@ def _dict_receivers(
     """Return the attributes, classes and functions that may get a plain dict.
 
     Two `Counter`s are equal whatever their zeros, but a `Counter` and a plain dict are not.  Any
-    object may be compared, since `match` and the ordering of tuples call `__eq__` too.  If the
-    libraries make plain dicts, each of the `names` is assumed to get one, by an assignment or as an
-    argument, unless its syntax rules it out.
+    object may be compared, since `match` and the ordering of tuples call `__eq__` too.  Any value
+    may be such a dict, as `**kwargs` is.  So each of the `names` is assumed to get one, by an
+    assignment or as an argument, unless its syntax rules it out.
 
     A dict that the spec itself stores, or a class that it passes to a library, is not noticed.
     """
-    if _PLAIN_DICTS.isdisjoint(names.values()):
-        return set()
     ruled_out = set[ast.AST]()
     for node in nodes:
         ruled_out.update(_nodes_given_no_dict(node))

@@ -60,6 +60,10 @@ MATCHING = f"""{RECORD}
         # These call `__eq__` without `==` or `in`.
         (f"{RECORD}\n  def __lt__(self, other): return False", "(self, 0) < (Table({}), 1)"),
         (MATCHING, "self.is_empty()"),
+        # These make a mapping without naming `dict`.
+        (f"from collections import UserDict\n{RECORD}", "self == Table(UserDict())"),
+        (f"from collections import ChainMap\n{RECORD}", "self == Table(ChainMap())"),
+        (f"def make(**counts): return Table(counts)\n{RECORD}", "self == make()"),
         # These see no zero.
         (RECORD.replace("@dataclass", "@dataclass(eq=True)"), "self.counts[0] == {0: 1}[0]"),
         (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
