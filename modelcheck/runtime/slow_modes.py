@@ -2,7 +2,7 @@
 
 The tier's optimisations rest on assumptions about the spec.  A *slow mode* records that one does
 not hold, with the source location to blame.  `compiler/python_tier/observations.py` finds most of
-them in the source; `engines/python/tier/runs.py` notes `SHARING`, `MIRRORS` and `TIES` as they
+them in the source; `engines/python/tier/` notes `SHARING`, `MIRRORS` and `TIES` as they
 occur.  A step is *memoised* if its outcome is reused in states that agree on what it has read.
 
 For example, `vars(self)` in an action may read any field without the tier noticing.  That gives

@@ -272,7 +272,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "last-action-skipped",
         "Python tier",
-        "engines/python/tier/runs.py",
+        "engines/python/tier/expansion.py",
         "if not actions[action.index].timeout]",
         "if not actions[action.index].timeout][:-1]",
         f"check {README_ONLY}/mesi_cache.py",

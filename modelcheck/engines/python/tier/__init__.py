@@ -8,7 +8,8 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
 
     system                      the `TransitionSystem` that the searches use
     steps, claims               run actions and claims, with the checks
-    step_cache, runs            expand a state from memoised runs; by running the actions
+    step_cache, expansion       expand a state from memoised runs; by running the actions
+    runs                        run one call of an action, and check it
     rejections                  find the line to blame for a run that misbehaves
     comparison                  compare two expansions; mirrors
     bindings, choices           enumerate arguments and the results of `oneof`; the cache of runs

@@ -4,7 +4,7 @@ A set of objects that are hashed by address has another order in each copy of a 
 own code is instrumented to iterate in canonical order, but an installed library is not.  If such a
 library takes `next(iter(self.waiters))`, the search would see just one of the possible results.
 
-So `runs.py` offers each expanded state to `AddressAudit.sample`.  For a few states with such a set,
+So `expansion.py` offers each state to `AddressAudit.sample`.  For a few states with such a set,
 the audit disturbs the allocator and expands the state again, and rejects the spec if a step varies.
 It can miss a dependence.  The constants trade that risk against time, and change no transition.
 
@@ -28,7 +28,7 @@ from modelcheck.source.diagnostic import SpecError
 Steps: TypeAlias = set[tuple[int, tuple[PyObject, ...], object]]
 """The index of the action, the labels of the arguments and the outcome of each step.
 
-`MethodRunner._observe` makes them.  The outcome is the target, or `None` for an evaluation error.
+`Expander._observe` makes them.  The outcome is the target, or `None` for an evaluation error.
 """
 
 _SAMPLES: Final = 8
@@ -42,7 +42,7 @@ _PADDING_BYTES: Final = (8, 24, 40, 56) * 64
 
 
 class AddressAudit:
-    """The audit for one `MethodRunner`, with the counters that choose its sample.
+    """The audit for one `Expander`, with the counters that choose its sample.
 
     `callee` returns the method for an action's index.  Each call of `observe` must run the steps on
     new copies of `state`, without the step cache.  The state `None` is the time before `@init`,
@@ -64,7 +64,7 @@ class AddressAudit:
     def check(self, state: InternedState | None, observe: Callable[[], Steps]) -> None:
         """Raise `SpecError` if a step varies with the addresses of the members of some set.
 
-        `runs.py` also calls this directly once it has seen a step vary, since this diagnostic is
+        `expansion.py` also calls this once it has seen a step vary, since this diagnostic is
         more precise than that for nondeterminism.
         """
         instances = self._instances

@@ -115,7 +115,7 @@ class CacheAudit:
     def check(self, kind: object, observe: _Observer) -> None:
         """Check a new observation, and the earlier ones in new versions.
 
-        `runs.py` calls this after expanding a state, and `claims.py` after evaluating a claim.
+        `expansion.py` calls this after expanding a state, and `claims.py` after evaluating a claim.
         They must do so even before there is a `suspect`, as the third test needs earlier observers.
         The last run must have been ended by `GlobalsMonitor.end_run`.
 

@@ -1,6 +1,6 @@
 """Compare the transitions of two expansions of a state, and pair them with their mirrors.
 
-`steps.py` and `runs.py` test a spec by expanding a state twice: in the same way for determinism, or
+`steps.py` and `expansion.py` test a spec by expanding a state twice: unchanged for determinism, or
 with sets or dicts reversed for dependence on their order.  Each test compares the transitions as
 sets, under a key that drops what may rightly differ.  A key that drops too little rejects a correct
 spec, and one that drops too much accepts a spec whose other behaviours are never searched.

@@ -1,4 +1,4 @@
-"""Find the line or the action to blame, once `runs.py` has decided to reject a spec.
+"""Find the line or the action to blame, once a check has decided to reject a spec.
 
 Ordinary runs of the spec's methods are not traced, so a check knows only that a run has misbehaved.
 To find the line, the run is repeated under a tracer, which tests a condition after each line.  For

@@ -1,19 +1,26 @@
-"""Run `@init` and the actions of a spec without a cache, and reject a run that misbehaves.
+"""Run one call of `@init` or an action, and reject the spec if that call misbehaves.
 
 A state is a tuple with an integer for each field, and `None` stands for the time before `@init`.
-A *run* *thaws* a state into an instance of the spec, calls a method with one binding and one
-sequence of choices, and *freezes* the instance into the *target* state.  `expand` goes through the
-actions and bindings, `run_choices` through the choices of one binding, and `_run` makes one run.
+A `Callee` is `@init` or an action, and a `Binding` is one tuple of arguments for it, whose *labels*
+stand for those arguments in a transition.  A *run* executes a binding with one sequence of
+*choices*, which are the results of `oneof`.  `expansion.py` and `step_cache.py` decide which
+bindings to run, and call `MethodRunner.run_choices` for each.
 
-A `Callee` is `@init` or an action, and a *binding* is one tuple of arguments for it.  Its *labels*
-stand for those arguments in a transition.  The *choices* are the results of `oneof`.
+Every run goes through these phases.  The first three are in `_run`, the rest in `run_choices`.
+
+1. *Thaw* the state: build an instance of the spec from it.
+2. Call the method, and check that it has not mutated an object that two places share.
+3. *Freeze* the instance: turn it into the *target* state.
+4. Remove the hooks that `attributes.py` has put on classes, if the run was recorded for the cache.
+   Phase 3 still needs them, and phase 5 would take them for changes to those classes.
+5. Check that the globals are unchanged.
 
 A run ends in one of four ways.  It gives a target; a false `require` disables it; an exception
 makes it an evaluation error (`StepError`), which the search reports with a trace; or it does what a
 state cannot represent, such as changing a global, and the spec is *rejected* (`SpecError`).
 
-The invariant is that no run can affect a later one except through its target.  `run_choices` keeps
-it by cleaning up and checking the globals after every run, even one that is disabled or raises.
+The invariant is that no run can affect a later one except through its target.  That is why phases
+4 and 5 also follow a run that is disabled or ends in an evaluation error.
 
 The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 `tests/verdicts/test_library_state.py`.
@@ -21,24 +28,21 @@ The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from operator import attrgetter
 from typing import Final, NamedTuple, NoReturn, TypeAlias
 
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier import choices, comparison, errors
-from modelcheck.engines.python.tier.address_audit import AddressAudit, Steps
+from modelcheck.engines.python.tier import choices, errors
 from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
 from modelcheck.engines.python.tier.branches import BranchLog
-from modelcheck.engines.python.tier.cache_audit import SUCCESSORS, CacheAudit
+from modelcheck.engines.python.tier.cache_audit import CacheAudit
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER
 from modelcheck.engines.python.tier.instances import PythonTierInstances
 from modelcheck.engines.python.tier.rejections import Call, Rejections
 from modelcheck.engines.python.tier.views import ViewRecorder
-from modelcheck.ir.module import Action
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
@@ -50,7 +54,6 @@ from modelcheck.source.diagnostic import SpecError
 
 new_tuple: Final[PyObject] = tuple.__new__
 """Makes a named tuple without its constructor, which is Python code and slow."""
-_target: Final = attrgetter("target")
 
 Selector: TypeAlias = Callable[[Callee, PyObject], list[Binding]]
 """Returns bindings of a method in an instance."""
@@ -98,6 +101,46 @@ class Findings:
         """
 
 
+class _SharedObjects:
+    """Detects whether a run mutates an object that two places in its state share.
+
+    After `self.a = self.b = []`, the fields are stored as two trees, so `self.a.append(1)` must be
+    rejected.  Create this before the run, with the new instance of a state that has such sharing.
+    """
+
+    def __init__(
+        self, instances: PythonTierInstances, state: InternedState, instance: PyObject
+    ) -> None:
+        self._instances, self._state, self._instance = instances, state, instance
+        # A saved local may mutate the object that it refers to, unless that is a constant, whose
+        # target is an `id`.  Every other shared object must stay as it is.
+        self._aliases = [
+            (alias, instance.modelcheck_thawer.thaw(alias.place))
+            for alias in instances.pattern_of(state)
+            if isinstance(alias.target, int) or not instances.is_reference(alias)
+        ]
+        self._nodes_before = [instances.heap.freeze(obj, EVERY_ORDER) for _, obj in self._aliases]
+
+    def mutated_places(self) -> tuple[str, str] | None:
+        """Return the names of two places that hold the same mutated object, if there is one."""
+        instances, heap = self._instances, self._instances.heap
+        heap.root = self._instance
+        for (alias, obj), node in zip(self._aliases, self._nodes_before, strict=True):
+            try:
+                is_same = heap.freeze(obj, EVERY_ORDER) == node
+            except (UnsupportedObject, RecursionError):
+                is_same = False
+            if is_same:
+                continue
+            # Remove the hooks of `attributes.py`, which the monitor would take for changes.
+            instances.attributes.read_everything()
+            # A constant that is changed through a saved local is reported as a global.
+            if not (instances.is_reference(alias) and instances.monitor.changed()):
+                first = instances.describe_place(self._state, alias.target)
+                return first, instances.describe_place(self._state, alias.place)
+        return None
+
+
 def _instances(description: SpecDescription) -> PythonTierInstances:
     if description.graph_cause is None:
         return PythonTierInstances(description)
@@ -117,18 +160,19 @@ class MethodRunner:
     def __init__(
         self,
         description: SpecDescription,
-        actions: Sequence[Action],
         without_shadow: Callable[[InternedState], InternedState],
     ) -> None:
         self.without_shadow = without_shadow
-        """Drops the sharing that the spec cannot observe from a target, and queues its check."""
+        """Returns a target without the sharing that the spec cannot observe.
+
+        `steps.py` provides it, and later checks that the dropped sharing affects no step.
+        """
         self.instances = _instances(description)
         self.options = choices.Options(self.instances)
-        self._address_audit = AddressAudit(self.instances, self.callee)
         self.locator = choices.Locator(description.sources, description.init.span.path)
         self.output = choices.OutputLimiter()
         self.cache_audit = CacheAudit(self.instances, self.locator, self.output)
-        self._rejections = Rejections(self.instances, self.locator, self.callee)
+        self.rejections = Rejections(self.instances, self.locator, self.callee)
         self.control = description.control
         """The flags that the spec's instrumented code shares with the checker.
 
@@ -140,17 +184,12 @@ class MethodRunner:
         self.chooser = choices.StepChooser(self.options)
         self._recorder = ViewRecorder(self.instances, self.control)
 
-        # What to run.  Only `selection` changes.
-        self.selection: Selection | None = None
-        """The only action to run, during `StepRunner.selected_transitions`; otherwise `None`."""
-        self._init = Callee(description.init, INIT_ACTION, self.options)
+        # The methods of the spec
+        self.init = Callee(description.init, INIT_ACTION, self.options)
         self.actions = [
             Callee(method, n, self.options) for n, method in enumerate(description.actions)
         ]
-        self._ordinary = {index for index, action in enumerate(actions) if action.is_ordinary}
-        self.timeouts = [action for action in self.actions if actions[action.index].timeout]
-        self.untimed = [action for action in self.actions if not actions[action.index].timeout]
-        self._blank = (ABSENT,) * self.instances.size
+        self.blank_state = (ABSENT,) * self.instances.size
         """The state in which no field is set, from which `@init` starts."""
 
         # What the runs have found
@@ -199,36 +238,23 @@ class MethodRunner:
                 heap.root = root
 
     def callee(self, index: int) -> Callee:
-        return self._init if index == INIT_ACTION else self.actions[index]
-
-    def first_callees(self, state: InternedState | None) -> list[Callee]:
-        """Return the methods to run in a state before `enabled_timeouts` can be decided."""
-        if state is None:
-            return [self._init]
-        return self.untimed if self.selection is None else [self.selection.callee]
-
-    def enabled_timeouts(
-        self, state: InternedState | None, transitions: list[Transition]
-    ) -> list[Callee]:
-        """Return the timeouts to run, given the transitions of `first_callees`.
-
-        A timeout is enabled only if no action, apart from faults and timeouts, changes the state.
-        """
-        if not self.timeouts or state is None or self.selection is not None:
-            return []
-        unchanged, _ = self.instances.split(state)
-        is_stuck = all(
-            step.target == unchanged for step in transitions if step.action in self._ordinary
-        )
-        return self.timeouts if is_stuck else []
+        return self.init if index == INIT_ACTION else self.actions[index]
 
     def bindings(
-        self, callee: Callee, state: InternedState, *, has_views: bool = False
+        self,
+        callee: Callee,
+        state: InternedState,
+        selection: Selection | None = None,
+        *,
+        has_views: bool = False,
     ) -> list[Binding]:
-        """Return the bindings of a method in a state, running its guards if it needs them."""
-        if self.selection is None and callee.fixed is not None:
+        """Return the bindings of a method in a state, running its guards if it needs them.
+
+        With a `selection`, return only those that it chooses.  `has_views` is as in `Recording`.
+        """
+        if selection is None and callee.fixed is not None:
             return callee.fixed
-        select = Callee.bindings if self.selection is None else self.selection.select
+        select = Callee.bindings if selection is None else selection.select
         self.control.fuel = MAX_ITERATIONS
         name, span = callee.method.name, callee.method.span
         try:
@@ -271,25 +297,6 @@ class MethodRunner:
         hint = "take the values from a constant collection"
         return SpecError(errors.UnsupportedValue(method.name, problem, hint, span=method.span))
 
-    def expand(self, state: InternedState | None) -> list[Transition]:
-        """Return the transitions of a state, by running every binding."""
-        transitions = self._steps(self.first_callees(state), state)
-        if timeouts := self.enabled_timeouts(state, transitions):
-            return in_source_order(transitions + self._steps(timeouts, state))
-        return transitions
-
-    def _steps(self, callees: list[Callee], state: InternedState | None) -> list[Transition]:
-        transitions: list[Transition] = []
-        control = self.control
-        for callee in callees:
-            for binding in self.bindings(callee, state or self._blank):
-                start = len(transitions)
-                control.saw_set_order = False
-                self.run_choices(callee, binding, state, transitions)
-                if control.saw_set_order and not control.is_reversed:
-                    self.check_reverse_order(callee, binding, state, transitions[start:])
-        return transitions
-
     def run_choices(
         self,
         callee: Callee,
@@ -301,10 +308,10 @@ class MethodRunner:
         """Append the transitions of one binding, for every sequence of choices.
 
         It tries one order of sets.  To test the other, the caller clears `control.saw_set_order`
-        first, and calls `check_reverse_order` if it is set afterwards.
+        first, and calls `Expander.check_reverse_order` if it is set afterwards.
 
-        The chooser's *script* has the option to take at each `oneof`.  A run extends it where it
-        ends, and `advance` moves it on to the next sequence, depth first.
+        The chooser's *script* has the option to take at each `oneof`.  A run that makes more
+        choices extends the script, and `advance` moves it on to the next sequence, depth first.
         """
         chooser, labels = self.chooser, binding.labels
         if binding.error is not None:
@@ -317,15 +324,14 @@ class MethodRunner:
             try:
                 outcome = self._run(callee, binding, state, recording)
             finally:
-                # A recorded run gets *lazy objects*, which note reads through hooks on their
-                # classes.  `_run` needs those for freezing, but to `end_run` they would be changes.
-                # See `test_a_class_is_unchanged_after_a_run_that_raises`.
+                # Phase 4.  See `test_a_class_is_unchanged_after_a_run_that_raises`.
                 self.instances.attributes.stop()
             # A reversed run is only a test, and does not count towards branch coverage.
             if not (self.control.is_reversed or self.instances.heap.reverses_dicts):
                 self.branches.end_run(callee.index, outcome)
             self._note_ties(callee)
-            if changed_global := self.instances.monitor.end_run():  # The next run may undo it.
+            # Phase 5 cannot wait until the last run, since one run may undo the change of another.
+            if changed_global := self.instances.monitor.end_run():
                 self.cache_audit.examine_change(
                     changed_global,
                     callee.describe(labels),
@@ -344,6 +350,17 @@ class MethodRunner:
                 out.append(new_tuple(Transition, step))
             if not chooser.advance():
                 return
+
+    def _fresh_instance(self, state: InternedState | None) -> PyObject:
+        if state is not None:
+            return self.instances.instance_over(state)
+        try:
+            return self.instances.blank_instance()
+        except errors.Unfreezable as error:
+            method = self.init.method
+            raise SpecError(
+                errors.UnsupportedValue(method.name, *error.args, span=method.span)
+            ) from None
 
     def _call(self, callee: Callee, binding: Binding, instance: PyObject) -> None:
         """Call a method from the start of the script, with a full budget of loop iterations."""
@@ -364,17 +381,17 @@ class MethodRunner:
         """Run a method once, with the current script; return `None` if it is disabled.
 
         Otherwise return the target, or the evaluation error.  If effects are being recorded, add
-        this run's.  It is one function because it runs on every miss.
+        this run's.  Phases 1 to 3 share one function to save calls on every miss of the cache.
         """
-        instances, before = self.instances, state or self._blank
-        mutated_places = None
-        # A state is longer than `instances.size` if it has a suffix, which describes its sharing.
+        instances, before = self.instances, state or self.blank_state
+        shared = None
         if state is None:
             instance = self._fresh_instance(None)
-        elif len(state) == instances.size:
-            instance = instances.instance_over(state)
         else:
-            instance, mutated_places = self._instance_with_aliases(state)
+            instance = instances.instance_over(state)
+            # A state with shared objects has a *suffix* after its fields, which describes them.
+            if len(state) != instances.size:
+                shared = _SharedObjects(instances, state, instance)
         try:
             try:
                 if recording.has_views:
@@ -385,9 +402,9 @@ class MethodRunner:
                 if recording.has_views:
                     callee.recorded_runs += 1
                     callee.accesses += self._recorder.accesses
-                if mutated_places is not None and (places := mutated_places()):
+                if shared is not None and (places := shared.mutated_places()):
                     self._reject_shared_mutation(callee, binding, before, places)
-            if self.control.fuel < 0:  # a bare `except` has caught it
+            if self.control.fuel < 0:  # The spec has caught `IterationLimit` in a bare `except`.
                 raise IterationLimit  # noqa: TRY301  # handled below, like the original
             # What the run has added to a library's cache must be known as a constant before
             # freezing.  But the hooks of lazy objects (`attributes.py`) would look like changes to
@@ -434,73 +451,6 @@ class MethodRunner:
         self.findings.sharers.add(callee.index)
         self.slow_modes.setdefault(SlowMode.SHARING, callee.method.span)
 
-    def _instance_with_aliases(
-        self, state: InternedState
-    ) -> tuple[PyObject, Callable[[], tuple[str, str] | None]]:
-        """Return an instance, and a function that names the places of a mutated shared object."""
-        instances, heap = self.instances, self.instances.heap
-        instance = instances.instance_over(state)
-        # A saved local may mutate the object that it refers to, unless that is a constant, whose
-        # target is an `id`.  Every other shared object must stay as it is.
-        aliases = [
-            (alias, instance.modelcheck_thawer.thaw(alias.place))
-            for alias in instances.pattern_of(state)
-            if isinstance(alias.target, int) or not instances.is_reference(alias)
-        ]
-        before = [heap.freeze(obj, EVERY_ORDER) for _, obj in aliases]
-
-        def mutated_places() -> tuple[str, str] | None:
-            heap.root = instance
-            for (alias, obj), node in zip(aliases, before, strict=True):
-                try:
-                    is_same = heap.freeze(obj, EVERY_ORDER) == node
-                except (UnsupportedObject, RecursionError):
-                    is_same = False
-                if is_same:
-                    continue
-                # The hooks of lazy objects would look like changes to classes.
-                instances.attributes.read_everything()
-                # A constant that is changed through a saved local is reported as a global.
-                if not (instances.is_reference(alias) and instances.monitor.changed()):
-                    first = instances.describe_place(state, alias.target)
-                    return first, instances.describe_place(state, alias.place)
-            return None
-
-        return instance, mutated_places
-
-    # Libraries
-
-    def audit_libraries(self, state: InternedState | None) -> None:
-        """Check that the steps of an expanded state ignore libraries' globals and addresses."""
-        if self.instances.globals.library.is_empty:
-            return
-        state = state and self.instances.split_mirror(state)[0]
-        observe = partial(self._observe, state, self.selection)
-        self.cache_audit.check(SUCCESSORS, observe)
-        self._address_audit.sample(state, observe)
-
-    def _observe(self, state: InternedState | None, selection: Selection | None) -> Steps:
-        """Return the steps of a state without their sharing, which a cache may change."""
-
-        def expand() -> list[Transition]:
-            self.output.is_muted = True
-            return self.expand(state)
-
-        def contents(target: InternedState) -> object:
-            if self.instances.is_graph and self.cache_audit.suspect is not None:
-                return self.instances.to_values(target)
-            return target[: self.instances.size]
-
-        outer, self.selection = self.selection, selection
-        try:
-            steps = self.run_isolated(state, expand)
-        finally:
-            self.selection = outer
-        return {
-            (index, labels, None if isinstance(target, StepError) else contents(target))
-            for index, labels, _, target in steps
-        }
-
     # Rejections.  Each tells `rejections.py` how to repeat the offending run.
 
     def _reject_shared_mutation(
@@ -513,22 +463,12 @@ class MethodRunner:
         """
         self.instances.monitor.restore()
         self.instances.restart_for_references()
-        instance, mutated_places = self._instance_with_aliases(state)
+        instance = self.instances.instance_over(state)
+        shared = _SharedObjects(self.instances, state, instance)
         run = partial(self._call, callee, binding, instance)
-        raise self._rejections.shared_mutation(
-            Call(callee, binding.labels, run), places, mutated_places
+        raise self.rejections.shared_mutation(
+            Call(callee, binding.labels, run), places, shared.mutated_places
         )
-
-    def _fresh_instance(self, state: InternedState | None) -> PyObject:
-        if state is not None:
-            return self.instances.instance_over(state)
-        try:
-            return self.instances.blank_instance()
-        except errors.Unfreezable as error:
-            method = self._init.method
-            raise SpecError(
-                errors.UnsupportedValue(method.name, *error.args, span=method.span)
-            ) from None
 
     def _reject_value(
         self,
@@ -540,71 +480,4 @@ class MethodRunner:
         """Reject the spec at the first line after which freezing fails with this error."""
         instance = self._fresh_instance(state)
         run = partial(self._call, callee, binding, instance)
-        raise self._rejections.unfreezable(Call(callee, binding.labels, run), instance, error)
-
-    def reject_dict_order(
-        self, callee: Callee, labels: tuple[PyObject, ...], state: InternedState
-    ) -> NoReturn:
-        """Reject the spec because a call has other targets when dicts are reversed."""
-
-        def run() -> None:
-            for binding in self.bindings(callee, state):
-                self.run_choices(callee, binding, state, [])
-
-        raise self._rejections.dict_order(Call(callee, labels, run))
-
-    def reject_nondeterminism(
-        self,
-        state: InternedState | None,
-        transitions: list[Transition],
-        repeat: Callable[[], list[Transition]],
-    ) -> NoReturn:
-        """Reject the spec because `repeat`, which should give `transitions` again, has not."""
-        # These two causes have more precise diagnostics.
-        observe = partial(self._observe, state, self.selection)
-        self.cache_audit.check(SUCCESSORS, observe)
-        self._address_audit.check(state, observe)
-        self._rejections.reject_nondeterminism(transitions, repeat)
-
-    def check_reverse_order(
-        self,
-        callee: Callee,
-        binding: Binding,
-        state: InternedState | None,
-        transitions: list[Transition],
-        recording: Recording = UNRECORDED,
-    ) -> None:
-        """Run a binding with sets in reverse order, and compare with its `transitions`.
-
-        `self.x = list({1, 2})[0]` gives 1 and then 2, and is rejected.  A dependence on which the
-        two orders agree is missed.  Targets that differ only in the order of dicts are accepted,
-        and each later keeps that of the reverse run as its *mirror*.
-        """
-        control, was_muted = self.control, self.output.is_muted
-        others: list[Transition] = []
-        control.is_reversed = self.output.is_muted = True
-        self.run_choices(callee, binding, state, others, recording)
-        control.is_reversed, self.output.is_muted = False, was_muted
-        if [*map(_target, transitions)] == [*map(_target, others)]:  # the usual case, and cheap
-            return
-        if comparison.fingerprint(transitions) == comparison.fingerprint(others):
-            return
-        if comparison.order_dependent(self.instances, transitions, others) is None:
-            self.findings.needs_mirrors = True
-            self.slow_modes.setdefault(SlowMode.MIRRORS, callee.method.span)
-            return
-
-        def repeat() -> list[Transition]:
-            again: list[Transition] = []
-            self.run_choices(callee, binding, state, again, recording)
-            return again
-
-        # Blame the order only if the canonical order gives the same result twice.
-        if comparison.fingerprint(repeat()) != comparison.fingerprint(transitions):
-            self.reject_nondeterminism(state, transitions, repeat)
-        raise self._rejections.set_order(Call(callee, binding.labels, repeat), state)
-
-
-def in_source_order(transitions: list[Transition]) -> list[Transition]:
-    """Sort transitions by their actions.  Those of one action keep their order."""
-    return sorted(transitions, key=attrgetter("action"))
+        raise self.rejections.unfreezable(Call(callee, binding.labels, run), instance, error)

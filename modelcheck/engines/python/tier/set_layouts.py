@@ -3,7 +3,7 @@
 A library sees CPython's order, which depends on the order of insertion if hashes collide, and on
 the hash seed or on addresses unless the members are made of numbers.  A state records none of
 these.  So a run that thaws such a set counts as having seen its order, and in the reverse run
-(`runs.py`) the set is filled anew.  It stays an ordinary `set` with the same members.
+(`expansion.py`) the set is filled anew.  It stays an ordinary `set` with the same members.
 
 `{0, 8}` is filled as 8, 0.  `{0, 1}` has one order either way, and needs no second run.  A string
 cannot be given another hash, so *fillers*, integers that collide with it, are inserted first to
@@ -77,7 +77,7 @@ class SetLayouts:
         """Whether some set that was thawed could have had another order.
 
         It is never cleared.  `claims.py` then also evaluates claims on reordered sets, and
-        `runs.py` names the sets in its diagnostic.
+        `rejections.py` names the sets in its diagnostic.
         """
 
     def arrange(self, thawed: set[PyObject]) -> set[PyObject]:
@@ -93,7 +93,7 @@ class SetLayouts:
                 self._layouts.clear()
             self._layouts[hashes] = _other_layout(members)
         if layout := self._layouts[hashes]:
-            # `saw_set_order` makes `runs.py` repeat the run with `is_reversed`.
+            # `saw_set_order` makes `expansion.py` repeat the run with `is_reversed`.
             self._control.saw_set_order = self.has_other_orders = True
             if self._control.is_reversed:
                 layout.fill(thawed, members)

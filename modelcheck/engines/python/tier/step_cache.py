@@ -35,64 +35,43 @@ from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.tier.bindings import CONVERTED, Binding, Callee, Effect
 from modelcheck.engines.python.tier.entries import Probe, fields_of, memoised
-from modelcheck.engines.python.tier.runs import (
-    UNRECORDED,
-    MethodRunner,
-    Recording,
-    in_source_order,
-    new_tuple,
-)
+from modelcheck.engines.python.tier.expansion import Expander, in_source_order
+from modelcheck.engines.python.tier.runs import UNRECORDED, MethodRunner, Recording, new_tuple
 from modelcheck.engines.python.tier.suffixes import NO_SHARING
 
 _Reads: TypeAlias = list[int | Probe]
 
 
 class StepCache:
-    """Looks up the runs of each action, and records those that are missing.
-
-    Spec code appends what it reads to the one list `instances.reads`.  So each `_record_` method
-    clears that list, runs the code, and derives the key of the result from the list.
+    """Looks up the runs of each action and applies their effects.  Misses go to `MissHandler`.
 
     There are three caches.  An entry never becomes wrong, and `put` may decline to store one.
 
         cache                    key                                 filled by
-        callee.cached_bindings   what the guards have read           `_record_bindings`
-        binding.effects          what the binding's runs have read   `_record_effects`
+        callee.cached_bindings   what the guards have read           `record_bindings`
+        binding.effects          what the binding's runs have read   `record_effects`
         callee.enabled           all fields given to `note_reads`    `callee.look_up`, if all hit
 
     The first is not needed if the bindings are `fixed`.  The third only saves lookups.
     """
 
-    def __init__(self, runner: MethodRunner) -> None:
-        self._runner = runner
-        self.has_all = False
-        """Whether the cache has all the transitions of the state that `expand` was last given.
-
-        If so, `steps.py` need not keep their fingerprint for its check of determinism, since it can
-        ask the cache again.
-        """
+    def __init__(self, runner: MethodRunner, expander: Expander) -> None:
+        self._runner, self._expander = runner, expander
+        self.misses = MissHandler(runner, expander)
         self._with_suffix: dict[int, Callee] = {}
         """The copy of each action that holds its caches for states with a suffix, by index."""
         for callee in self._runner.actions:
-            self._find_drawn_field(callee)
-
-    def _find_drawn_field(self, callee: Callee) -> None:
-        """Note if the only parameter ranges over a field, as with `require(m in self.network)`.
-
-        `_record_bindings` can then read the bindings off the node of a set, and run no guard.
-        """
-        method, immutable = callee.method, self._runner.instances.heap.immutable
-        name = method.domains[0].field if len(method.domains) == 1 else None
-        if name and (slot := self._runner.instances.viewable_slot(method.path, name)):
-            callee.drawn_from = slot.index, memoised(partial(callee.member_binding, immutable))
-            callee.note_reads([slot.index])
+            self.misses.find_domain_field(callee)
 
     def expand(self, state: InternedState) -> list[Transition]:
-        """Return the transitions of a state, and set `has_all` for it."""
-        runner = self._runner
-        self.has_all = True
-        transitions = self._steps(runner.untimed, state)
-        if runner.timeouts and (timeouts := runner.enabled_timeouts(state, transitions)):
+        """Return what `Expander.expand` would, and set `misses.are_all_stored` for this state.
+
+        Requires: this is within `MethodRunner.run_isolated`, and the expander has no `selection`.
+        """
+        expander = self._expander
+        self.misses.are_all_stored = True
+        transitions = self._steps(expander.untimed, state)
+        if expander.timeouts and (timeouts := expander.enabled_timeouts(state, transitions)):
             return in_source_order(transitions + self._steps(timeouts, state))
         return transitions
 
@@ -118,7 +97,7 @@ class StepCache:
             if has_suffix or index in runner.findings.sharers:
                 if index not in self._with_suffix:
                     self._with_suffix[index] = Callee(callee.method, index, runner.options)
-                    self._find_drawn_field(self._with_suffix[index])
+                    self.misses.find_domain_field(self._with_suffix[index])
                 self._add_steps(
                     [self._with_suffix[index]], padded, transitions, self._shared_target
                 )
@@ -152,7 +131,7 @@ class StepCache:
             if enabled is None:
                 bindings = callee.fixed or callee.cached_bindings.get(state)
                 if bindings is None:
-                    bindings = self._record_bindings(callee, state)
+                    bindings = self.misses.record_bindings(callee, state)
                 enabled = callee.look_up(bindings, state)
             else:
                 # `count_miss` switches views off if too few lookups are hits.
@@ -172,10 +151,45 @@ class StepCache:
                         continue
                     except OutOfBounds:  # Treat it as a miss, since only a run describes the error.
                         del transitions[start:]
-                self._record_effects(callee, binding, state, transitions)
+                self.misses.record_effects(callee, binding, state, transitions)
         return transitions
 
-    def _record_bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
+
+class MissHandler:
+    """Runs the spec's code on a miss, and stores the result under the reads that determine it.
+
+    Only this class chooses the keys and decides what may be stored, so it keeps the invariant.
+    It assumes that `instances.py`, `views.py` and `attributes.py` append every read of the state to
+    the one list `instances.reads`.  Each `record_` method does the following, in this order:
+
+    1. Clear that list, and run the code.
+    2. Widen the probes to whole fields, if the order of a set or a dict may have mattered.
+    3. Add the probes of the sharing of the fields that were read (`group_probes`).
+    4. Pass the reads to `callee.note_reads`, so that the key of `callee.enabled` covers them.
+    5. Store the result, or else clear `are_all_stored`.
+    """
+
+    def __init__(self, runner: MethodRunner, expander: Expander) -> None:
+        self._runner, self._expander = runner, expander
+        self.are_all_stored = False
+        """Whether the result of every miss in the latest `StepCache.expand` has been stored.
+
+        If so, `steps.py` need not keep a fingerprint of that state's transitions for its check of
+        determinism, since it can ask the cache again.
+        """
+
+    def find_domain_field(self, callee: Callee) -> None:
+        """Note if the only parameter ranges over a field, as with `require(m in self.network)`.
+
+        `record_bindings` can then read the bindings off the node of a set, and run no guard.
+        """
+        method, immutable = callee.method, self._runner.instances.heap.immutable
+        name = method.domains[0].field if len(method.domains) == 1 else None
+        if name and (slot := self._runner.instances.viewable_slot(method.path, name)):
+            callee.drawn_from = slot.index, memoised(partial(callee.member_binding, immutable))
+            callee.note_reads([slot.index])
+
+    def record_bindings(self, callee: Callee, state: InternedState) -> list[Binding]:
         """Return the bindings of a state that misses `cached_bindings`, and try to store them."""
         runner = self._runner
         instances = runner.instances
@@ -196,10 +210,10 @@ class StepCache:
         reads = [*reads, *instances.group_probes(state, reads)]
         callee.note_reads(reads)
         if not callee.cached_bindings.put(state, reads, bindings):
-            self.has_all = False
+            self.are_all_stored = False
         return bindings
 
-    def _record_effects(
+    def record_effects(
         self, callee: Callee, binding: Binding, state: InternedState, out: list[Transition]
     ) -> None:
         """Append the transitions of a binding that misses the cache, and store them there."""
@@ -215,7 +229,7 @@ class StepCache:
         if control.saw_set_order:
             # Without views there are no edits to compare, and no probes to widen.
             backward = Recording(has_views, effects=[]) if has_views else UNRECORDED
-            runner.check_reverse_order(callee, binding, state, out[start:], backward)
+            self._expander.check_reverse_order(callee, binding, state, out[start:], backward)
             if backward.effects is not None and _changes(backward.effects) != _changes(effects):
                 reads = self._widened(state, reads)
         if self._may_break_ties(callee):
@@ -229,7 +243,7 @@ class StepCache:
         # sets reversed, and a hit would not set it.
         is_complete = len(effects) == len(out) - start and not runner.findings.needs_mirrors
         if not (is_complete and binding.effects.put(state, reads, effects)):
-            self.has_all = False
+            self.are_all_stored = False
 
     def _split_location_probe(self, callee: Callee, reads: _Reads) -> tuple[_Reads, _Reads]:
         """Split the reads of a process's action into a probe of its frame's class, and the rest.

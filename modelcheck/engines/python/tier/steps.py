@@ -5,7 +5,7 @@
     transitions               saves and restores the context, since a claim may be the caller
     _mirrored_transitions     also expands the state's mirror, if it has or needs one
     _checked_transitions      checks determinism, the order of dicts, and shadows
-    step_cache.py, runs.py    expand a state with the cache; without it
+    step_cache, expansion     expand a state with the cache; without it
 
 Determinism.  A sample of the states, and every step of a replayed trace, run again without the
 cache and without recording, which detects nondeterminism and tests the cache.
@@ -33,6 +33,7 @@ from modelcheck.engines.model import INIT_ACTION, BranchRun, Transition, target_
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.tier import comparison, errors
 from modelcheck.engines.python.tier.bindings import Callee
+from modelcheck.engines.python.tier.expansion import Expander
 from modelcheck.engines.python.tier.runs import MethodRunner, Selection, Selector
 from modelcheck.engines.python.tier.step_cache import StepCache
 from modelcheck.ir.module import Action
@@ -52,8 +53,9 @@ class StepRunner:
     """Computes transitions.  All methods raise `SpecError` if the spec must be rejected."""
 
     def __init__(self, description: SpecDescription, actions: Sequence[Action]) -> None:
-        self.runner = MethodRunner(description, actions, self._without_shadow)
-        self._cache = StepCache(self.runner)
+        self.runner = MethodRunner(description, self._without_shadow)
+        self._expander = Expander(self.runner, actions)
+        self._cache = StepCache(self.runner, self._expander)
         self._keeps_mirrors = not description.is_abstract
         self._fingerprints: dict[InternedState | None, int | None] = {}
         """A hash of the transitions of each expanded state, unless the cache has them all."""
@@ -78,7 +80,7 @@ class StepRunner:
             return self._last[1]
         expand = partial(self._mirrored_transitions, state, is_replay=is_replay)
         transitions = self.runner.run_isolated(state, expand)
-        self.runner.audit_libraries(state)
+        self._expander.audit_libraries(state)
         self._last = state, transitions
         return transitions
 
@@ -93,7 +95,7 @@ class StepRunner:
 
         def expand() -> list[Transition]:
             runner.output.is_muted = True
-            return runner.expand(split(state)[0])
+            return self._expander.expand(split(state)[0])
 
         runs = runner.branches.runs = list[BranchRun]()
         try:
@@ -110,13 +112,13 @@ class StepRunner:
         They are not memoised, nor checked for nondeterminism; the other checks apply.
         """
         runner = self.runner
-        runner.selection = Selection(runner.actions[action], select)
+        self._expander.selection = Selection(runner.actions[action], select)
         try:
             expand = partial(self._mirrored_transitions, state, is_replay=False)
             transitions = runner.run_isolated(state, expand)
-            runner.audit_libraries(state)
+            self._expander.audit_libraries(state)
         finally:
-            runner.selection = None
+            self._expander.selection = None
         return transitions
 
     def _mirrored_transitions(
@@ -135,7 +137,7 @@ class StepRunner:
         if mirror is None and not (runner.findings.needs_mirrors and self._keeps_mirrors):
             return forward
         runner.control.is_reversed = True
-        backward = runner.expand(mirror or state)
+        backward = self._expander.expand(mirror or state)
         if (differing := comparison.order_dependent(instances, forward, backward)) is not None:
             callee = runner.callee(differing.action)
             step = callee.describe(differing.arguments)
@@ -154,32 +156,34 @@ class StepRunner:
         runner = self.runner
         runner.control.saw_ties = False
         runner.findings.tie_breakers.clear()
-        if runner.selection is not None:
+        if self._expander.selection is not None:
             return self._expand_selection(state)
         previous = self._fingerprints.get(state, _UNEXPANDED)
         is_new = previous is _UNEXPANDED
         is_cached = False
         runner.output.is_muted = not is_new
         if state is None or is_replay or not runner.instances.tracks_reads(state):
-            transitions = runner.expand(state)
+            transitions = self._expander.expand(state)
         else:
             transitions = self._cache.expand(state)
-            is_cached = self._cache.has_all
+            is_cached = self._cache.misses.are_all_stored
         runner.output.is_muted = True
         callees_to_reverse = [*runner.findings.tie_breakers]
         if is_new:
             previous = None
             if self._is_sampled(transitions):
-                previous = comparison.fingerprint(runner.expand(state))
-                timeouts = runner.enabled_timeouts(state, transitions)
-                callees_to_reverse = runner.first_callees(state) + timeouts
+                previous = comparison.fingerprint(self._expander.expand(state))
+                timeouts = self._expander.enabled_timeouts(state, transitions)
+                callees_to_reverse = self._expander.first_callees(state) + timeouts
         elif previous is None and state is not None and is_replay:
             previous = comparison.fingerprint(self._cache.expand(state))
         fingerprint = (
             None if is_cached and previous is None else comparison.fingerprint(transitions)
         )
         if previous not in (None, fingerprint) or runner.chooser.has_diverged:
-            runner.reject_nondeterminism(state, transitions, partial(runner.expand, state))
+            self._expander.reject_nondeterminism(
+                state, transitions, partial(self._expander.expand, state)
+            )
         if callees_to_reverse:
             self._check_dict_order(state, transitions, callees_to_reverse)
         if self._waiting:
@@ -193,10 +197,10 @@ class StepRunner:
         """Expand a state and its shadows for the selected action, without marking it expanded."""
         runner = self.runner
         runner.output.is_muted = True
-        transitions = runner.expand(state)
+        transitions = self._expander.expand(state)
         self._check_dict_order(state, transitions, [*runner.findings.tie_breakers])
         for shadow in [*self._waiting.get(state, ())]:
-            runner.expand(shadow)  # It must not mutate a shared object.
+            self._expander.expand(shadow)  # It must not mutate a shared object.
         return transitions
 
     def _check_dict_order(
@@ -214,7 +218,7 @@ class StepRunner:
         for callee in callees:
             others: list[Transition] = []
             heap.reverses_dicts = True
-            for binding in runner.bindings(callee, state):
+            for binding in runner.bindings(callee, state, self._expander.selection):
                 runner.run_choices(callee, binding, state, others)
             heap.reverses_dicts = control.saw_ties = False
             own = [transition for transition in transitions if transition.action == callee.index]
@@ -222,7 +226,7 @@ class StepRunner:
             if differing := comparison.differing(
                 own, others, partial(comparison.target_prefix, end)
             ):
-                runner.reject_dict_order(callee, differing[0].arguments, state)
+                self._expander.reject_dict_order(callee, differing[0].arguments, state)
 
     def _without_shadow(self, concrete: InternedState) -> InternedState:
         """Return a target without its unobservable sharing, and queue it as a shadow if new."""
@@ -237,7 +241,7 @@ class StepRunner:
     def _expand_shadow(self, shadow: InternedState) -> list[Transition]:
         runner = self.runner
         if hash(shadow) % SAMPLE_PERIOD == 0 or not runner.instances.tracks_reads(shadow):
-            return runner.expand(shadow)
+            return self._expander.expand(shadow)
         runner.findings.tie_breakers.clear()
         transitions = self._cache.expand(shadow)
         if runner.instances.heap.has_unordered_dicts:
@@ -254,7 +258,11 @@ class StepRunner:
         if comparison.fingerprint(transitions) == self._fingerprints[state]:
             return
         # Arguments may differ: an object that a collection holds twice is one option.
-        own = self._cache.expand(state) if instances.tracks_reads(state) else runner.expand(state)
+        own = (
+            self._cache.expand(state)
+            if instances.tracks_reads(state)
+            else self._expander.expand(state)
+        )
         differing = comparison.differing(transitions, own, comparison.action_and_target)
         if not differing:
             return
