@@ -43,14 +43,16 @@ from typing import NamedTuple, TypeAlias
 from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
 from modelcheck.engines.python.tier.watching.late_imports import ImportHook
 from modelcheck.engines.python.tier.watching.library_versions import VersionedCopies
+from modelcheck.engines.python.tier.watching.module_kinds import ModuleKinds
 from modelcheck.engines.python.tier.watching.object_watcher import (
+    InstalledCaches,
     Named,
     ObjectWatcher,
     last_attribute,
     variables,
 )
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies, is_special
-from modelcheck.lang.defaults import find_sentinels, is_spec_class, named_globals
+from modelcheck.lang.defaults import find_sentinels, named_globals
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import (
@@ -215,8 +217,7 @@ class GlobalsSnapshot:
 
     def __init__(self, description: SpecDescription, pin: Callable[[PyObject, str], int]) -> None:
         self._description = description
-        self._user_modules = {namespace.get("__name__") for namespace in description.namespaces}
-        """The names of the modules that are not installed.  They include `_whole_modules`."""
+        self._modules = ModuleKinds(description)
         self._children: dict[int, list[Named]] = {}
         """What each watched object refers to, by its `id`.  An entry prevents a second watch."""
 
@@ -232,21 +233,9 @@ class GlobalsSnapshot:
 
         # The state of the two searches
         self._entered_modules: set[str] = set()
-        """The modules, other than `_whole_modules`, whose code may run."""
-        self._spec_modules = {
-            namespace.get("__name__")
-            for namespace in description.namespaces
-            for cls in filter(is_spec_class, namespace.values())
-            if cls.__module__ == namespace.get("__name__")
-        }
-        """The modules that declare a spec.  All are among `_whole_modules`."""
-        self._whole_modules = {
-            namespace.get("__name__"): namespace
-            for namespace in description.namespaces
-            if namespace.get("__name__") in self._spec_modules or not namespace.get("__package__")
-        }
-        """The modules that are watched whole.  Of a package, only what code names is watched."""
-        self._watcher = ObjectWatcher(description, self._user_modules, self._whole_modules)
+        """The modules, other than those watched whole, whose code may run."""
+        self._caches = InstalledCaches()
+        self._watcher = ObjectWatcher(description, self._modules, self._caches)
         self.constants = self._watcher.constants
         """The watched containers, functions and instances with their names, by `id`.
 
@@ -263,7 +252,7 @@ class GlobalsSnapshot:
         self._pinner.add_roots(*self.sentinels.values())
         self.held = self._pinner.held
         """What modules, classes and caches hold, by `id`, apart from the defaults of fields."""
-        self._guard = _UseGuard(description, self._user_modules)
+        self._guard = _UseGuard(description, self._modules.user)
         self._take_snapshot()
 
     def _take_snapshot(self) -> None:
@@ -285,14 +274,12 @@ class GlobalsSnapshot:
 
         It can become true during the search, when `watch_class` or a late import enters a module.
         """
-        modules, sources = self._user_modules | self._entered_modules, self._description.sources
+        modules, sources = self._modules.user | self._entered_modules, self._description.sources
         # Only the modules with a source have been instrumented.
         return len(modules) > len(sources)
 
     def _group_of_module(self, module: object) -> ShallowCopies:
-        """Return the group for a module's name.  The checker's own modules must not change."""
-        is_own = module in self._spec_modules or str(module).startswith("modelcheck.")
-        return self.strict if is_own else self.library
+        return self.strict if self._modules.is_strict(module) else self.library
 
     def _group(self, obj: PyObject, inherited: ShallowCopies) -> ShallowCopies:
         """Return the group of a definition's module, and for other objects that of their holder."""
@@ -303,9 +290,9 @@ class GlobalsSnapshot:
     # The searches
 
     def _search_from_globals(self, group: ShallowCopies) -> None:
-        """Run the first search, from the globals of those `_whole_modules` that are in a group."""
+        """Run the first search, from the globals of a group's modules that are watched whole."""
         pending: list[tuple[PyObject, str, ShallowCopies]] = []
-        for module, namespace in self._whole_modules.items():
+        for module, namespace in self._modules.watched_whole.items():
             if self._group_of_module(module) is group:
                 self._pinner.add_roots(*namespace.values())
                 group.watch(namespace, "", namespace)
@@ -334,24 +321,16 @@ class GlobalsSnapshot:
                     (required if child.is_required else optional).append(child)
         return reached
 
-    def guarded(self, run: Callable[[], PyObject]) -> PyObject:
-        """Return `run()`, and watch each library from its import onwards.  Raises: `SpecError`."""
-        sys.meta_path.insert(0, self._import_hook)
-        try:
-            return self._guard.trace(run) if self._guard.forbidden else run()
-        finally:
-            sys.meta_path.remove(self._import_hook)
-
     def _enter(self, item: _Reached) -> list[_Reached]:
         """Watch an object, and return those that it holds or names.  Raises: `SpecError`."""
-        obj, name, copies, use, is_required = item
+        obj, copies, is_required = item.obj, item.copies, item.is_required
         if _is_definition(obj):
             self._pinner.add_roots(obj)  # not a closure, which may belong to a default
             # From an installed class or function onwards, an unwatchable object is skipped.
-            is_required &= obj.__module__ in self._user_modules
+            is_required &= obj.__module__ in self._modules.user
         if id(obj) not in self._children:
             try:
-                self._children[id(obj)] = self._watcher.watch(obj, name, copies)
+                self._children[id(obj)] = self._watcher.watch(obj, item.name, copies)
             except Unfreezable as error:
                 if is_required:
                     self._refuse(item, error)
@@ -360,8 +339,8 @@ class GlobalsSnapshot:
                     raise
         successors: list[_Reached] = []
         for child, path in self._children.get(id(obj), ()):
-            successors.append(_Reached(child, path, copies, use, is_required))
-            if type(child) is types.ModuleType and self._watcher.is_watched(child.__name__):
+            successors.append(_Reached(child, path, copies, item.use, is_required))
+            if type(child) is types.ModuleType and self._modules.is_watched(child.__name__):
                 successors += self._enter_module(child)
         if is_a(obj, FunctionType):
             successors += self._enter_globals(obj, is_required=is_required)
@@ -384,6 +363,50 @@ class GlobalsSnapshot:
             reached.append(_Reached(obj, name, group))
         return reached
 
+    def _enter_globals(self, function: FunctionType, *, is_required: bool) -> list[_Reached]:
+        """Like `_enter_module`, for the globals of any module that a function may name."""
+        home = function.__globals__.get("__name__")
+        others: list[Mapping[str, object]] = []
+        if not self._modules.is_watched(home):
+            return []
+        if home in self._modules.watched_whole:
+            # Any name or string may denote a global of any module, as in `getattr(m, "x")`.  The
+            # made-up namespace has `os.environ` watched, although `os` is taken to be constant.
+            others = [*self._description.namespaces, {"environ": os.environ, "__name__": home}]
+        reached: list[_Reached] = []
+        for namespace, names in named_globals(function, others, includes_computed=not others):
+            module = namespace.get("__name__")
+            if not self._modules.is_watched(module):
+                continue
+            prefix, group = self._watch_module(namespace), self._group_of_module(module)
+            is_strict = is_required and module in self._modules.user
+            for word in filterfalse(is_special, names):
+                obj = namespace[word]
+                self._pinner.add_roots(obj)
+                use = _GlobalUse(names[word], word)
+                reached.append(_Reached(obj, prefix + word, group, use, is_strict))
+        return reached
+
+    def _watch_module(self, namespace: Mapping[str, object]) -> str:
+        """Watch the variables of a library; return their prefix, or else nothing."""
+        module = str(namespace.get("__name__"))
+        if module in self._modules.watched_whole:
+            return ""
+        if module not in self._entered_modules:
+            self._entered_modules.add(module)
+            self.library.watch(namespace, f"{module}.", namespace)
+        return f"{module}."
+
+    # Imports during a run
+
+    def guarded(self, run: Callable[[], PyObject]) -> PyObject:
+        """Return `run()`, and watch each library from its import onwards.  Raises: `SpecError`."""
+        sys.meta_path.insert(0, self._import_hook)
+        try:
+            return self._guard.trace(run) if self._guard.forbidden else run()
+        finally:
+            sys.meta_path.remove(self._import_hook)
+
     @contextmanager
     def _around_import(self) -> Generator[None]:
         """Watch what the block imports, before the rest of the run can change it."""
@@ -401,57 +424,23 @@ class GlobalsSnapshot:
         """Follow the `import` statements within functions again, now that more have run."""
         new = [*sys.modules][self._module_count :]  # They are in the order of their import.
         self._module_count = len(sys.modules)
-        if any(map(self._watcher.is_watched, new)):
+        if any(map(self._modules.is_watched, new)):
             for obj in [*self._reached.values()]:
                 if is_a(obj, FunctionType):
                     self._search_through_code(self._enter_globals(obj, is_required=False))
             self._pinner.pin_new()
 
-    def _enter_globals(self, function: FunctionType, *, is_required: bool) -> list[_Reached]:
-        """Like `_enter_module`, for the globals of any module that a function may name."""
-        home = function.__globals__.get("__name__")
-        others: list[Mapping[str, object]] = []
-        if not self._watcher.is_watched(home):
-            return []
-        if home in self._whole_modules:
-            # Any name or string may denote a global of any module, as in `getattr(m, "x")`.  The
-            # made-up namespace has `os.environ` watched, although `os` is taken to be constant.
-            others = [*self._description.namespaces, {"environ": os.environ, "__name__": home}]
-        reached: list[_Reached] = []
-        for namespace, names in named_globals(function, others, includes_computed=not others):
-            module = namespace.get("__name__")
-            if not self._watcher.is_watched(module):
-                continue
-            prefix, group = self._watch_module(namespace), self._group_of_module(module)
-            is_strict = is_required and module in self._user_modules
-            for word in filterfalse(is_special, names):
-                obj = namespace[word]
-                self._pinner.add_roots(obj)
-                use = _GlobalUse(names[word], word)
-                reached.append(_Reached(obj, prefix + word, group, use, is_strict))
-        return reached
-
-    def _watch_module(self, namespace: Mapping[str, object]) -> str:
-        """Watch the variables of a library; return their prefix, or else nothing."""
-        module = str(namespace.get("__name__"))
-        if module in self._whole_modules:
-            return ""
-        if module not in self._entered_modules:
-            self._entered_modules.add(module)
-            self.library.watch(namespace, f"{module}.", namespace)
-        return f"{module}."
+    # Objects that are first met during or after a run
 
     def watch_class(self, cls: type) -> None:
         """Pin and watch what a class and its bases hold, and the globals that their code names.
 
         Call it before the parts of an instance are stored.  It is cheap for a known class.
         """
-        is_new = id(cls) not in self._reached and cls.__module__ not in self._whole_modules
-        if is_new and self._watcher.is_watched(cls.__module__):
+        is_new = id(cls) not in self._reached and cls.__module__ not in self._modules.watched_whole
+        if is_new and self._modules.is_watched(cls.__module__):
             self._search_through_code([_Reached(cls, cls.__name__, self.library)])
             self._pinner.pin_new()
-
-    # Objects that runs bring to light
 
     def keep_watching(self, constant: PyObject, name: str) -> None:
         """Watch a constant in every run, even a cached value, since a graph refers to it."""
@@ -492,11 +481,11 @@ class GlobalsSnapshot:
         """
         if len(sys.modules) != self._module_count:
             self._watch_late_imports()
-        if self._watcher.may_clear_caches:
+        if self._caches.may_be_cleared:
             # No version can put a dropped value back into its cache, so the audit would not see
             # the effect of a change to it.  Allow none.
-            self._watch_cached(self._watcher.take_refilled_values(), self.strict)
-        added, name = self._watcher.take_new_cached_values(), None
+            self._watch_cached(self._caches.take_refilled_values(), self.strict)
+        added, name = self._caches.take_new_values(), None
         if change := self.library.accept_changes():
             name = change.name
             added += change.new_items

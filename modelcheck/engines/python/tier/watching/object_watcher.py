@@ -11,8 +11,8 @@ that the function's result stays the same.  Such a change cannot be undone, so i
 even in a library's cache.
 
 The invariant is that every change within an object shows in its own copy or probe, or lies within
-a returned child.  If neither is possible, `watch` raises `Unfreezable`.  Python's own modules and
-the `_INERT_` tables are trusted not to change, so a wrong entry there can give a false `holds`.
+a returned child.  If neither is possible, `watch` raises `Unfreezable`.  `_INERT_CLASSES` and the
+trusted modules (`module_kinds.py`) are exempt, so a wrong entry there can give a false `holds`.
 
 To support a new kind of object, add a case to `_visit`, or to `_visit_opaque` if its class is
 written in C.  Test a change to it in `test_a_global_that_is_no_cache_is_rejected`, and a harmless
@@ -26,7 +26,7 @@ import struct
 import sys
 import types
 from collections import UserDict, UserList, deque
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import tzinfo
 from decimal import Context
 from enum import Enum
@@ -39,6 +39,11 @@ from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleName
 from typing import Final, TypeAlias
 
 from modelcheck.engines.python.tier.errors import Unfreezable
+from modelcheck.engines.python.tier.watching.module_kinds import (
+    INERT_PACKAGES,
+    ModuleKinds,
+    is_trusted,
+)
 from modelcheck.engines.python.tier.watching.shallow_copies import (
     ShallowCopies,
     is_special,
@@ -46,9 +51,9 @@ from modelcheck.engines.python.tier.watching.shallow_copies import (
 from modelcheck.lang import Map
 from modelcheck.lang.defaults import code_words
 from modelcheck.lang.lazy_annotations import is_annotate_function
-from modelcheck.lang.order import class_of, is_a, is_standard_namespace
+from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.description import OUTPUT_PACKAGES, SpecDescription
+from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import (
     PyObject,
     UnsupportedObject,
@@ -72,11 +77,6 @@ _INERT_CLASSES: Final = (
     *(slice, struct.Struct, tzinfo, methodcaller, type(cmp_to_key(max)), Sort),
 )
 """Their instances are taken never to change."""
-_INERT_PACKAGES: Final = frozenset(
-    {"modelcheck", "typing", "typing_extensions", "__future__", "_abc", "dataclasses", "ipaddress"}
-    | {"_json", "freezegun", *OUTPUT_PACKAGES}
-)
-"""Their objects are declarations or values, or only receive output."""
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
 _WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher", "args", "keywords")
 """The attributes in which `_WRAPPERS` and `singledispatchmethod` keep functions and arguments."""
@@ -85,74 +85,47 @@ _WRAPPING_MODULES: Final = ("functools", "dataclasses", "reprlib", "modelcheck.r
 _CONTAINERS: Final = (dict, list, set, deque, bytearray)
 
 
-class ObjectWatcher:
-    """Watches one object at a time.
+class InstalledCaches:
+    """Finds the values that runs add to the `functools` caches of installed code.
 
-    A module is of one of three kinds:
-
-        the user's  listed in `modules`; if also in `whole_modules`, even unused globals count
-        trusted     Python's own or in `_INERT_PACKAGES`; its classes and functions are skipped
-        a library   any other imported module, except `__main__`
+    Such a cache may fill, but a value in it outlives the run, and so must be watched from then on.
+    `ObjectWatcher` adds each cache that it meets.  After each run,
+    `GlobalsSnapshot.update_libraries` takes the new values and watches them.
     """
 
-    def __init__(
-        self,
-        description: SpecDescription,
-        modules: Container[object],
-        whole_modules: Container[object],
-    ) -> None:
-        self._observations = description.observations
-        self._modules, self._whole_modules = modules, whole_modules
-        self.constants: dict[int, Named] = {}
-        """The containers, functions and instances that `watch` has been given, by `id`."""
-        self._library_caches: dict[PyObject, int] = {}
-        """The `functools` caches of installed code, each with its misses when it was last read."""
+    def __init__(self) -> None:
+        self._misses: dict[PyObject, int] = {}
+        """For each cached function, its count of misses when it was last read."""
         self._past_values: dict[PyObject, list[PyObject]] = {}
-        """For each of those caches, its values when it was last read in full."""
+        """For each cached function, its values when it was last read in full."""
         self._cleared_caches: set[PyObject] = set()
-        """Those that have ever dropped a value."""
-        self.may_clear_caches = False
-        """Whether any watched code or object refers to a `cache_clear`."""
+        """The cached functions that have ever dropped a value."""
+        self.may_be_cleared = False
+        """Whether `ObjectWatcher` has met code or an object that refers to a `cache_clear`."""
 
-    def is_watched_only_if_named(self, obj: PyObject) -> bool:
-        """Return whether an object is to be watched only if some code may name it.
+    def add(self, function: PyObject) -> list[Named]:
+        """Start to track a cached function, and return the values that it already has."""
+        self._misses[function] = function.cache_info().misses
+        values = self._past_values[function] = _cached_values(function)
+        return _named_results(function, values)
 
-        The snapshot's first search, from all the user's globals, stops at such an object.  Its
-        second search follows the names in the spec's code, and does not ask.
-        """
-        if is_a(obj, (type, FunctionType)):
-            return obj.__module__ not in self._whole_modules
-        known = (Enum, tuple, frozenset, Map, SimpleNamespace, CellType)
-        return not (
-            class_of(obj).__module__ in self._modules
-            or class_of(obj) is object
-            or is_a(obj, (*known, UserDict, UserList, *_WRAPPERS, *_CONTAINERS))
-        )
+    def take_new_values(self) -> list[Named]:
+        """Return the values that the caches have gained since the last call.
 
-    def is_watched(self, module: object) -> bool:
-        """Return whether a module, given by its name, is the user's or a library's."""
-        is_main = str(module).partition(".")[0] == "__main__"
-        is_library = not (_is_trusted(module) or is_main) and str(module) in sys.modules
-        return is_library or module in self._modules
-
-    def take_new_cached_values(self) -> list[Named]:
-        """Return what the watched caches of installed code have gained since the last call.
-
-        Such a cache may fill, but its values must then be watched, which the caller does after a
-        run.  New values are found by the count of misses, which `cache_clear` resets; for that case
-        there is `take_refilled_values`.
+        They are found by the count of misses, which `cache_clear` resets.  `take_refilled_values`
+        covers that case.
         """
         added: list[Named] = []
-        for function, misses in self._library_caches.items():
+        for function, misses in self._misses.items():
             if (now := function.cache_info().misses) != misses:
-                self._library_caches[function] = now
+                self._misses[function] = now
                 added += _named_results(function, _cached_values(function, misses))
         return added
 
     def take_refilled_values(self) -> list[Named]:
         """Return at least the new values of each installed cache that has ever dropped one.
 
-        It reads every cache in full, so call it only if `may_clear_caches`.
+        It reads every cache in full, so call it only if `may_be_cleared`.
         """
         refilled: list[Named] = []
         for function, past in self._past_values.items():
@@ -164,152 +137,6 @@ class ObjectWatcher:
             if function in self._cleared_caches:
                 refilled += _named_results(function, present)
         return refilled
-
-    def watch(self, obj: PyObject, name: str, copies: ShallowCopies) -> list[Named]:
-        """Add an object to `copies`, and return those that it refers to.  Raises: `Unfreezable`.
-
-        Each call adds another copy, so the caller must remember which objects it has passed.
-        """
-        # The `_visit` generators add to `copies` as they go, so each must run to its end.
-        return [*self._visit(obj, name, copies)]
-
-    def _visit(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
-        """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`.
-
-        Containers precede enums, since a member may also be a tuple.  The last case takes every
-        kind that is not listed, so an unknown object is watched or refused.  Only an inert object
-        or a leaf, such as a number, is skipped there.
-        """
-        cls = class_of(obj)
-        if self.is_watched(cls.__module__):
-            yield cls, cls.__name__
-        if is_a(obj, (*_WRAPPERS, singledispatchmethod)):
-            yield from ((getattr(obj, attribute, None), name) for attribute in _WRAPPED)
-        elif is_a(obj, type):
-            if self.is_watched(obj.__module__):
-                yield from _visit_class(obj, name, copies)
-        elif is_annotate_function(obj) or obj is sys.modules:
-            return  # They lead to the namespaces of classes and modules, which are watched as such.
-        elif is_a(obj, FunctionType):
-            if obj.__module__ in self._modules or not _is_trusted(obj.__module__):
-                yield from self._visit_function(obj, name, copies)
-        elif is_a(obj, (tuple, frozenset, Map, MappingProxyType, *_CONTAINERS)):
-            yield from self._visit_container(obj, name, copies)
-        elif is_a(obj, Enum):
-            self.constants.setdefault(id(obj), (obj, name))
-            yield obj.value, f"{name}.value"
-            if self.is_watched(cls.__module__):
-                yield from _visit_attributes(obj, name, copies)
-        elif leaf_key(obj) is None and not self._is_inert(obj):
-            yield from self._visit_instance(obj, name, copies)
-
-    def _is_inert(self, obj: PyObject) -> bool:
-        """Return whether an object is taken to have no state that could affect the spec."""
-        module = class_of(obj).__module__
-        return (
-            is_a(obj, _INERT_CLASSES)
-            or (module.partition(".")[0] in _INERT_PACKAGES and module not in self._modules)
-            or (is_a(obj, (TextIOWrapper, BufferedReader)) and (obj.closed or not obj.readable()))
-            or any(obj is stream for stream in (sys.stdout, sys.stderr))
-            # These are the descriptors for the fields of named tuples and of `ctypes` structures.
-            or class_of(obj).__name__ in {"_tuplegetter", "CField"}
-        )
-
-    def _visit_container(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
-        self.constants.setdefault(id(obj), (obj, name))
-        # A lookup table is a global `defaultdict` that functions only subscript.  A read may add a
-        # default to it, but `find_lookup_tables` has shown that nothing can observe that.
-        if is_a(obj, _CONTAINERS) and name not in self._observations.lookup_tables:
-            copies.watch(obj, name, obj)
-        elif is_a(obj, MappingProxyType):
-            copies.probe(name, lambda: [*obj.items()])
-        if self.is_watched(class_of(obj).__module__) and hasattr(obj, "__dict__"):
-            yield from _visit_attributes(obj, name, copies)
-        for key, item in obj.items() if is_a(obj, Mapping) else enumerate(obj):
-            yield key, f"a key of {name}"
-            is_indexed = is_a(key, (int, str, Sort)) and not is_a(obj, (set, frozenset))
-            yield item, f"{name}[{key!r}]" if is_indexed else f"{name}[...]"
-
-    def _visit_function(
-        self, function: FunctionType, name: str, copies: ShallowCopies
-    ) -> Iterator[Named]:
-        """Watch a function's attributes, and yield what it keeps: defaults and closure cells."""
-        self.constants.setdefault(id(function), (function, name))
-        yield getattr(function, "__wrapped__", None), name
-        if function.__globals__.get("__name__") in _WRAPPING_MODULES:
-            copies.watch(function, f"{name}.", vars(function))
-            yield from ((overload, name) for overload in getattr(function, "registry", {}).values())
-            return
-        self.may_clear_caches |= "cache_clear" in dict(code_words(function.__code__))
-        # A package has thousands of functions, so skip those that are unlikely to gain attributes.
-        code = function.__code__
-        names_itself = code.co_name in (*code.co_names, *code.co_freevars)
-        if vars(function) or names_itself or function.__module__ in self._whole_modules:
-            yield from _visit_attributes(function, name, copies)
-        defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
-        yield from ((default, f"a default argument of {name}") for default in defaults)
-        if is_generated(function) and is_special(function.__name__):
-            return  # `dataclass` has generated it.
-        cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
-        yield from ((cell, variable) for variable, cell in cells if variable != "__class__")
-
-    def _visit_instance(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
-        try:
-            shape, children = decompose(obj, keeps_caches=True)
-        except UnsupportedObject:
-            yield from self._visit_opaque(obj, name, copies)
-            return
-        self.constants.setdefault(id(obj), (obj, name))
-        if not shape.is_frozen or self._observations.writes_frozen_objects:
-            is_plain = shape.base is object and shape.cls.__dictoffset__
-            # A copy of `__dict__` is cheaper than a probe, if all the contents are there.
-            if is_plain and len(attributes_of(obj)) == len(children):
-                copies.watch(obj, name, attributes_of(obj))
-            elif shape.has_only_slots:
-                copies.probe(name, partial(attrgetter("__class__", *shape.names), obj))
-            else:
-                copies.probe(name, lambda: decompose(obj, keeps_caches=True))
-        # The private attributes of an installed class would mean nothing in a diagnostic.
-        is_users = shape.cls.__module__ in self._modules
-        names = [name if key[0] == "_" and not is_users else f"{name}.{key}" for key in shape.names]
-        # The contents come before the attributes, and go by the name of the object itself.
-        item_names = [name] * (len(children) - len(names))
-        yield from zip(children, item_names + names, strict=True)
-
-    def _visit_opaque(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterable[Named]:
-        """Watch an object that cannot be decomposed.  Raises: `Unfreezable` if there is no way."""
-        if is_a(obj, (types.BuiltinMethodType, types.MethodWrapperType)):
-            self.may_clear_caches |= obj.__name__ == "cache_clear"
-            return [(obj.__self__, name)]
-        # This is a cache that `runtime/caches.py` has not replaced.  If it is the user's, any call
-        # counts as a change.  If it is installed code's, only the values in it are watched.
-        if hasattr(obj, "cache_info"):
-            if obj.__module__ in self._modules:
-                copies.probe(name, obj.cache_info)
-            elif self.is_watched(obj.__module__) and class_of(obj).__module__ == "functools":
-                self._library_caches[obj] = obj.cache_info().misses
-                values = self._past_values[obj] = _cached_values(obj)
-                return [(getattr(obj, "__wrapped__", None), name), *_named_results(obj, values)]
-        elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
-            return [(obj.mapping, name)]
-        elif class_of(obj) is Context and not self._observations.reads_decimal_flags:
-            copies.probe(name, lambda: _settings(obj))
-        elif not copies.probe_opaque(obj, name):
-            problem = f"changes to `{name}`, a `{class_of(obj).__name__}`, cannot be detected"
-            if class_of(obj).__name__ == "lazy_import":
-                raise Unfreezable(problem, "import it without `lazy` or `__lazy_modules__`")
-            raise Unfreezable(problem, "model it with plain data in a field of the spec")
-        return []
-
-
-def _is_trusted(module: object) -> bool:
-    """Return whether a module's name is that of Python's own or of an inert package."""
-    package = str(module).partition(".")[0]
-    if package not in sys.stdlib_module_names:
-        return package in _INERT_PACKAGES
-    # A step may have imported the user's own `sched.py`.
-    namespace = getattr(sys.modules.get(package), "__dict__", {"__name__": package})
-    return is_standard_namespace(namespace)
 
 
 def _cached_values(function: PyObject, known: int = 0) -> list[PyObject]:
@@ -335,6 +162,170 @@ def _cached_values(function: PyObject, known: int = 0) -> list[PyObject]:
 
 def _named_results(function: PyObject, values: Iterable[PyObject]) -> list[Named]:
     return [(value, f"{function.__name__}(...)") for value in values]
+
+
+class ObjectWatcher:
+    """Watches one object at a time."""
+
+    def __init__(
+        self, description: SpecDescription, modules: ModuleKinds, caches: InstalledCaches
+    ) -> None:
+        self._observations = description.observations
+        self._modules, self._caches = modules, caches
+        self.constants: dict[int, Named] = {}
+        """The containers, functions and instances that `watch` has been given, by `id`."""
+
+    def is_watched_only_if_named(self, obj: PyObject) -> bool:
+        """Return whether an object is to be watched only if some code may name it.
+
+        The snapshot's first search, from all the user's globals, stops at such an object.  Its
+        second search follows the names in the spec's code, and does not ask.
+        """
+        if is_a(obj, (type, FunctionType)):
+            return obj.__module__ not in self._modules.watched_whole
+        known = (Enum, tuple, frozenset, Map, SimpleNamespace, CellType)
+        return not (
+            class_of(obj).__module__ in self._modules.user
+            or class_of(obj) is object
+            or is_a(obj, (*known, UserDict, UserList, *_WRAPPERS, *_CONTAINERS))
+        )
+
+    def watch(self, obj: PyObject, name: str, copies: ShallowCopies) -> list[Named]:
+        """Add an object to `copies`, and return those that it refers to.  Raises: `Unfreezable`.
+
+        Each call adds another copy, so the caller must remember which objects it has passed.
+        """
+        # The `_visit` generators add to `copies` as they go, so each must run to its end.
+        return [*self._visit(obj, name, copies)]
+
+    def _visit(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
+        """Watch an object, and yield those that it refers to.  Raises: `Unfreezable`.
+
+        Containers precede enums, since a member may also be a tuple.  The last case takes every
+        kind that is not listed, so an unknown object is watched or refused.  Only an inert object
+        or a leaf, such as a number, is skipped there.
+        """
+        cls = class_of(obj)
+        if self._modules.is_watched(cls.__module__):
+            yield cls, cls.__name__
+        if is_a(obj, (*_WRAPPERS, singledispatchmethod)):
+            yield from ((getattr(obj, attribute, None), name) for attribute in _WRAPPED)
+        elif is_a(obj, type):
+            if self._modules.is_watched(obj.__module__):
+                yield from _visit_class(obj, name, copies)
+        elif is_annotate_function(obj) or obj is sys.modules:
+            return  # They lead to the namespaces of classes and modules, which are watched as such.
+        elif is_a(obj, FunctionType):
+            if obj.__module__ in self._modules.user or not is_trusted(obj.__module__):
+                yield from self._visit_function(obj, name, copies)
+        elif is_a(obj, (tuple, frozenset, Map, MappingProxyType, *_CONTAINERS)):
+            yield from self._visit_container(obj, name, copies)
+        elif is_a(obj, Enum):
+            self.constants.setdefault(id(obj), (obj, name))
+            yield obj.value, f"{name}.value"
+            if self._modules.is_watched(cls.__module__):
+                yield from _visit_attributes(obj, name, copies)
+        elif leaf_key(obj) is None and not self._is_inert(obj):
+            yield from self._visit_instance(obj, name, copies)
+
+    def _is_inert(self, obj: PyObject) -> bool:
+        """Return whether an object is taken to have no state that could affect the spec."""
+        module = class_of(obj).__module__
+        return (
+            is_a(obj, _INERT_CLASSES)
+            or (module.partition(".")[0] in INERT_PACKAGES and module not in self._modules.user)
+            or (is_a(obj, (TextIOWrapper, BufferedReader)) and (obj.closed or not obj.readable()))
+            or any(obj is stream for stream in (sys.stdout, sys.stderr))
+            # These are the descriptors for the fields of named tuples and of `ctypes` structures.
+            or class_of(obj).__name__ in {"_tuplegetter", "CField"}
+        )
+
+    def _visit_container(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
+        self.constants.setdefault(id(obj), (obj, name))
+        # A lookup table is a global `defaultdict` that functions only subscript.  A read may add a
+        # default to it, but `find_lookup_tables` has shown that nothing can observe that.
+        if is_a(obj, _CONTAINERS) and name not in self._observations.lookup_tables:
+            copies.watch(obj, name, obj)
+        elif is_a(obj, MappingProxyType):
+            copies.probe(name, lambda: [*obj.items()])
+        if self._modules.is_watched(class_of(obj).__module__) and hasattr(obj, "__dict__"):
+            yield from _visit_attributes(obj, name, copies)
+        for key, item in obj.items() if is_a(obj, Mapping) else enumerate(obj):
+            yield key, f"a key of {name}"
+            is_indexed = is_a(key, (int, str, Sort)) and not is_a(obj, (set, frozenset))
+            yield item, f"{name}[{key!r}]" if is_indexed else f"{name}[...]"
+
+    def _visit_function(
+        self, function: FunctionType, name: str, copies: ShallowCopies
+    ) -> Iterator[Named]:
+        """Watch a function's attributes, and yield what it keeps: defaults and closure cells."""
+        self.constants.setdefault(id(function), (function, name))
+        yield getattr(function, "__wrapped__", None), name
+        if function.__globals__.get("__name__") in _WRAPPING_MODULES:
+            copies.watch(function, f"{name}.", vars(function))
+            yield from ((overload, name) for overload in getattr(function, "registry", {}).values())
+            return
+        self._caches.may_be_cleared |= "cache_clear" in dict(code_words(function.__code__))
+        # A package has thousands of functions, so skip those that are unlikely to gain attributes.
+        code = function.__code__
+        names_itself = code.co_name in (*code.co_names, *code.co_freevars)
+        if vars(function) or names_itself or function.__module__ in self._modules.watched_whole:
+            yield from _visit_attributes(function, name, copies)
+        defaults = (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values())
+        yield from ((default, f"a default argument of {name}") for default in defaults)
+        if is_generated(function) and is_special(function.__name__):
+            return  # `dataclass` has generated it.
+        cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+        yield from ((cell, variable) for variable, cell in cells if variable != "__class__")
+
+    def _visit_instance(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
+        try:
+            shape, children = decompose(obj, keeps_caches=True)
+        except UnsupportedObject:
+            yield from self._visit_opaque(obj, name, copies)
+            return
+        self.constants.setdefault(id(obj), (obj, name))
+        if not shape.is_frozen or self._observations.writes_frozen_objects:
+            is_plain = shape.base is object and shape.cls.__dictoffset__
+            # A copy of `__dict__` is cheaper than a probe, if all the contents are there.
+            if is_plain and len(attributes_of(obj)) == len(children):
+                copies.watch(obj, name, attributes_of(obj))
+            elif shape.has_only_slots:
+                copies.probe(name, partial(attrgetter("__class__", *shape.names), obj))
+            else:
+                copies.probe(name, lambda: decompose(obj, keeps_caches=True))
+        # The private attributes of an installed class would mean nothing in a diagnostic.
+        is_users = shape.cls.__module__ in self._modules.user
+        names = [name if key[0] == "_" and not is_users else f"{name}.{key}" for key in shape.names]
+        # The contents come before the attributes, and go by the name of the object itself.
+        item_names = [name] * (len(children) - len(names))
+        yield from zip(children, item_names + names, strict=True)
+
+    def _visit_opaque(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterable[Named]:
+        """Watch an object that cannot be decomposed.  Raises: `Unfreezable` if there is no way."""
+        if is_a(obj, (types.BuiltinMethodType, types.MethodWrapperType)):
+            self._caches.may_be_cleared |= obj.__name__ == "cache_clear"
+            return [(obj.__self__, name)]
+        # This is a cache that `runtime/caches.py` has not replaced.  If it is the user's, any call
+        # counts as a change.  If it is installed code's, only the values in it are watched.
+        if hasattr(obj, "cache_info"):
+            if obj.__module__ in self._modules.user:
+                copies.probe(name, obj.cache_info)
+            elif (
+                self._modules.is_watched(obj.__module__) and class_of(obj).__module__ == "functools"
+            ):
+                values = self._caches.add(obj)
+                return [(getattr(obj, "__wrapped__", None), name), *values]
+        elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
+            return [(obj.mapping, name)]
+        elif class_of(obj) is Context and not self._observations.reads_decimal_flags:
+            copies.probe(name, lambda: _settings(obj))
+        elif not copies.probe_opaque(obj, name):
+            problem = f"changes to `{name}`, a `{class_of(obj).__name__}`, cannot be detected"
+            if class_of(obj).__name__ == "lazy_import":
+                raise Unfreezable(problem, "import it without `lazy` or `__lazy_modules__`")
+            raise Unfreezable(problem, "model it with plain data in a field of the spec")
+        return []
 
 
 def _settings(context: Context) -> str:
