@@ -7,7 +7,8 @@
     codec       decide whether one object is shared or copied, and split it into children
     constants   decide which objects belong to modules and classes
     queries     search a table for repeated objects, deep nesting and dying referents
-    tables      the format of a table; build objects from one, and show it in a trace
+    places      name the objects of a table, and show them in a trace
+    tables      the format of a table; build objects from one
     natives     read and rebuild objects of classes that are written in C
 
 `tests/verdicts/test_object_graphs.py` tests them all.

@@ -33,7 +33,8 @@ from modelcheck.engines.python.tier.graph.codec import GraphCodec
 from modelcheck.engines.python.tier.graph.constants import Constants
 from modelcheck.engines.python.tier.graph.natives import LOCKS
 from modelcheck.engines.python.tier.graph.numbering import Numbering, SharedNamespace
-from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Places, Table
+from modelcheck.engines.python.tier.graph.places import Places
+from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Table
 from modelcheck.engines.python.tier.heap import Heap
 from modelcheck.engines.python.tier.layouts import Layout, Slot
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot

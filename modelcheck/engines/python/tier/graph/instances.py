@@ -40,7 +40,8 @@ from modelcheck.engines.python.tier.graph import queries
 from modelcheck.engines.python.tier.graph.copier import GraphCopier
 from modelcheck.engines.python.tier.graph.labels import OptionLabels
 from modelcheck.engines.python.tier.graph.numbering import Numbering
-from modelcheck.engines.python.tier.graph.tables import Places, Table
+from modelcheck.engines.python.tier.graph.places import Places
+from modelcheck.engines.python.tier.graph.tables import Table
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, zero_keys
 from modelcheck.ir.values import Value

@@ -1,4 +1,4 @@
-"""An object graph as a table of rows: how to rebuild its objects, name them and show them.
+"""An object graph as a table of rows, and how to rebuild its objects.
 
 Row `n` describes object `n`, by a shape and a *reference* to each child.  A reference is the heap's
 node of a value or a constant, or else `~m` for object `m`.  The first objects are the *owners*,
@@ -20,7 +20,7 @@ A *shape* (`runtime/structure.py`) has the object's class `cls`, the `names` of 
 `numbering.py` makes tables.  `GraphBuilder` is its inverse, and runs before every step: in the
 example, it allocates two lists, and then stores list 2 twice in list 1, and the spec in list 2.
 The copy must be indistinguishable from the original, so no `__init__`, property or `__setattr__`
-runs.  `Places` serves reports: it names object 2 `self.a`, and shows `b` as `<self.a>`.
+runs.  `places.py` names the objects of a table, and shows them in a trace.
 
 The tests are in `tests/verdicts/test_object_graphs.py`.
 """
@@ -33,16 +33,13 @@ from functools import cache, partial
 from operator import setitem
 from types import (
     CellType,
-    FunctionType,
     GetSetDescriptorType,
     MemberDescriptorType,
-    MethodType,
     SimpleNamespace,
 )
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier.heap import Heap, compound_value
-from modelcheck.ir.values import Atom, Value, format_value
+from modelcheck.engines.python.tier.heap import Heap
 from modelcheck.lang import Map
 from modelcheck.lang.order import is_a
 from modelcheck.runtime import structure
@@ -51,6 +48,8 @@ from modelcheck.runtime.structure import PyObject, Shape
 Reference: TypeAlias = int
 _Setter: TypeAlias = Callable[[PyObject, PyObject, PyObject], None]
 """Stores a child, given the parent, the attribute or key, and the child."""
+_Link: TypeAlias = tuple[_Setter, PyObject, Reference]
+"""One child to store in an object: the setter, the attribute or key, and the child."""
 
 LIST: Final = structure.decompose([])[0]
 DICT: Final = structure.decompose({})[0]
@@ -92,7 +91,7 @@ class Row:
         self.allocate: Callable[[], PyObject] = type(None)  # Calling it gives `None`.
         """Returns its shell, or `None` if it is made from its contents, as a tuple is."""
         setters = map(partial(_attribute_setter, shape.cls), shape.names)
-        self.links: list[tuple[_Setter, PyObject, Reference]]
+        self.links: list[_Link]
         """The attributes and items to set one by one."""
         self.links = [*zip(setters, shape.names, references[count:], strict=True)]
         self._plan_shell(values)
@@ -255,75 +254,3 @@ def _fill(shell: PyObject, shape: Shape, items: list[PyObject]) -> None:
         (shell.cell_contents,) = items
     else:
         shape.base.extend(shell, items)
-
-
-class Places:
-    """The shortest path to each object of a table, given the names of the owners and the roots."""
-
-    def __init__(
-        self, heap: Heap, table: Sequence[Row], owners: Sequence[str], roots: Sequence[str]
-    ) -> None:
-        self._heap, self._table, self._roots, self._start = heap, table, roots, len(owners)
-        self.names = dict(enumerate(owners))
-        """The expression for each object, by its number."""
-        self._parents: dict[int, tuple[int, int]] = {}
-        """The parent and the position at which each object is to be shown."""
-        pending = [self._start]
-        for parent in pending:
-            for position, reference in enumerate(table[parent].references):
-                if reference < 0 and ~reference not in self.names:
-                    self.names[~reference] = self.child_name(parent, position)
-                    self._parents[~reference] = parent, position
-                    pending.append(~reference)
-
-    def child_name(self, parent: int, position: int) -> str:
-        """Return the expression for a child of an object."""
-        if parent == self._start:
-            return self._roots[position]
-        row, name = self._table[parent], self.names[parent]
-        shape, count = row.shape, len(row.references) - len(row.shape.names)
-        if position >= count:
-            return f"{name}.{shape.names[position - count]}"
-        entry = position - count // 2  # For a value of a mapping, this is the position of its key.
-        if shape.is_mapping and entry >= 0 and row.references[entry] > 0:
-            return f"{name}[{format_value(self._heap.value(row.references[entry]))}]"
-        if shape.base in (list, tuple, deque):
-            return f"{name}[{position}]"
-        if shape.base is MethodType:
-            return name + (".__func__", ".__self__")[position]
-        if shape.base is FunctionType:
-            # This is the order in which `structure.decompose` lists the children of a function.
-            variables = ("__defaults__", "__kwdefaults__", *shape.detail.code.co_freevars)
-            return f"{name}.<{variables[position]}>"
-        return f"{name}.<{position}>"  # No expression reaches a member of a set, for example.
-
-    def root_values(self) -> tuple[Value, ...]:
-        """Return the roots for a trace: an object at its place, and `<place>` elsewhere."""
-        return self._child_values(self._start, frozenset(), self._parents.copy())
-
-    def _child_values(
-        self, parent: int, enclosing: frozenset[int], unshown: dict[int, tuple[int, int]]
-    ) -> tuple[Value, ...]:
-        """Return the values of an object's children.  `enclosing` has the objects around them.
-
-        Each object that is written out is removed from `unshown`, a copy of `_parents`.
-        """
-        values: list[Value] = []
-        for position, reference in enumerate(self._table[parent].references):
-            if reference > 0:
-                values.append(self._heap.value(reference))
-                continue
-            number, shape = ~reference, self._table[~reference].shape
-            # A tuple or a frozen record reads as a value, so it is written out everywhere.
-            is_record = shape.is_frozen and number not in enclosing
-            if is_record or unshown.get(number) == (parent, position):
-                if not is_record:  # It is shown once, even if the record that holds it is not.
-                    del unshown[number]
-                children = self._child_values(number, enclosing | {number}, unshown)
-                values.append(compound_value(shape, children))
-            else:
-                name = self.names[number]
-                # The index of the atom is made from its name, so that it does not vary with the
-                # numbering.
-                values.append(Atom("reference", f"<{name}>", int.from_bytes(name.encode())))
-        return tuple(values)
