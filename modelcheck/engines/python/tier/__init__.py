@@ -14,7 +14,7 @@ These checks are tests, not proofs: determinism, for one, is checked on a sample
     comparison                  compare two expansions; mirrors
     bindings, choices           enumerate arguments and the results of `oneof`; the cache of runs
     views, entries              refine that cache from whole fields to their entries
-    attributes                  refine it to the attributes of the objects within a field
+    attributes, outlines        refine it to the attributes of the objects within a field
     instances, heap             freeze and thaw an instance; a single object
     graph/                      the same for a state that is an object graph, and not trees
     layouts                     the position of each field within a state

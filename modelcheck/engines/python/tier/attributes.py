@@ -7,8 +7,8 @@ repeats whole, so it is recorded more finely, by *probes*: memoised functions fr
 In a recorded run, a plain mutable instance is thawed as a *lazy object*: one of its own class whose
 attributes are placeholders.  During the run, the class has a `__getattribute__` that thaws them.
 
-A *place* is a field and a path of child indexes.  Its *outline* is its value without the attributes
-of lazy objects: a number or a set in full, the keys of a dict of objects, the shape of an object.
+A *place* is a field and a path of child indexes.  Its *outline* (`outlines.py`) is its value
+without the attributes of lazy objects: a number or a set in full, the keys of a dict of objects.
 A read probes the outline, and the value is built from that answer alone, so the run can learn
 nothing that is not recorded.  Asking a lazy object for all its attributes, as `vars`, `copy`,
 `pickle` and the heap do, probes its whole node and makes it an ordinary object.
@@ -19,8 +19,8 @@ place of `term`.  Its template is "`nodes` with 4 at that place", whatever else 
 lazy object that goes where no template can follow, such as another field, is frozen by the heap,
 and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps.
 
-`_LazyClasses` decides which objects can be lazy, `_Outlines` numbers outlines, `AttributeRecorder`
-thaws and records, and `_TemplateBuilder` describes the changes.  Every probe goes through `_ask`.
+`AttributeRecorder` thaws and records, and every probe goes through its `_ask`.  `_TemplateBuilder`
+describes the changes.
 
 `tests/unit/engines/python/tier/test_attributes.py` compares generated specs with plain runs, and
 its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost probe.
@@ -28,33 +28,28 @@ its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison 
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, lru_cache, partial
-from inspect import isdatadescriptor
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.tier.entries import Probe, Table, memoised
 from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
-from modelcheck.lang import Component, Spec
+from modelcheck.engines.python.tier.outlines import (
+    CONTAINERS,
+    MAX_DEPTH,
+    LazyClasses,
+    Outline,
+    Outlines,
+)
 from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import PyObject, Shape, decompose, is_generated
+from modelcheck.runtime.structure import PyObject, Shape
 
-_MAX_DEPTH: Final = 8
-"""A value at the end of a path of this length is read in full, which bounds all recursion here."""
 _MAX_ANSWERS: Final = 1 << 13
 """The size of each memo table, which bounds memory and affects no result."""
 _UNREAD: Final = object()
 """The placeholder for an attribute that has not been thawed.  The spec must never see it."""
-_CONTAINERS: Final = {cls: decompose(cls())[0] for cls in (dict, list, deque)}
-"""The shapes of the containers that may hold lazy objects.  Any other is read whole."""
 _WHOLE_OBJECT: Final = frozenset({"__dict__", "__getstate__", "__reduce__", "__reduce_ex__"})
 """The attributes through which code gets at all the others without `__getattribute__`."""
-_INERT_MODULES: Final = ("builtins", "abc", "typing")
-"""The bases that they define have no state and read none."""
-
-_Outline: TypeAlias = int
-"""The node of a value without lazy objects, or else a key of `_Outlines.lazy_parts`."""
 
 
 class _Patched(NamedTuple):
@@ -102,7 +97,7 @@ class _Origin:
     """
 
     def __init__(
-        self, heap: Heap, place: _Place, mask: int, shape: Shape, items: tuple[_Outline, ...]
+        self, heap: Heap, place: _Place, mask: int, shape: Shape, items: tuple[Outline, ...]
     ) -> None:
         self.place, self.mask, self.shape = place, mask, shape
         self.items = items
@@ -117,98 +112,21 @@ _LazyObjects: TypeAlias = dict[int, tuple[_Origin, dict[str, PyObject], PyObject
 """By `id`: the origin of each lazy object, its `__dict__`, and itself to keep it alive."""
 
 
-class _LazyClasses:
-    """Decides which objects can be lazy.  Nothing here depends on a run.
-
-    Refusing a class is always safe: its instances are then read whole.  `hook` is the recorder's
-    `__getattribute__`, which a class may have at the moment when it is examined.
-    `test_no_way_to_an_attribute_goes_unrecorded` tries the ways around it.
-    """
-
-    def __init__(self, description: SpecDescription, heap: Heap, hook: object) -> None:
-        self._heap, self._hook = heap, hook
-        self._modules = {namespace.get("__name__") for namespace in description.namespaces}
-        """The modules whose classes may have lazy objects."""
-        if description.observations.bypasses_attribute_lookup:
-            self._modules.clear()
-
-    def allows(self, shape: Shape) -> bool:
-        """Return whether objects of this shape can be lazy objects."""
-        cls = shape.cls
-        if shape.base is not object or shape.is_frozen or not shape.names:
-            return False
-        if issubclass(cls, (Spec, Component)) or cls in self._heap.frames.slots:
-            return False
-        # Objects that are hashed by value can tie in a dict, which only the heap detects.  And the
-        # user's own `==` could meet a placeholder, when the globals are compared after a run.
-        if not shape.has_identity and (cls.__hash__ or not is_generated(cls.__eq__)):
-            return False
-        return cls.__module__ in self._modules and all(
-            self._uses_hook(base, shape)
-            for base in cls.__mro__
-            if base.__module__ not in _INERT_MODULES
-        )
-
-    def _uses_hook(self, base: type, shape: Shape) -> bool:
-        """Return whether a base class is known to read attributes only through the hook.
-
-        Slots and data descriptors bypass `__dict__`, and `__del__` may run after `stop`.
-        """
-        return (
-            base.__module__ in self._modules
-            and vars(base).get("__getattribute__", self._hook) is self._hook
-            and vars(base).keys().isdisjoint(("__slots__", "__del__"))
-            and not any(isdatadescriptor(vars(base).get(name)) for name in shape.names)
-        )
-
-
-class _Outlines:
-    """Numbers the outlines of nodes.  Nothing here depends on a run."""
-
-    def __init__(self, heap: Heap, classes: _LazyClasses) -> None:
-        self._heap = heap
-        self._allows_lazy_objects = cache(classes.allows)
-        self._ids: dict[tuple[Shape, tuple[_Outline, ...]], _Outline] = {}
-        self.lazy_parts: dict[_Outline, tuple[Shape, tuple[_Outline, ...]]] = {}
-        """The shape and items of each outline that has lazy objects.  `_ids` is its inverse."""
-        self.by_depth = [memoised(partial(self._outline, n)) for n in range(_MAX_DEPTH + 1)]
-        """For each depth, the table from a node to its outline."""
-        self.of_field = self.by_depth[0]
-
-    def _outline(self, depth: int, node: Node) -> _Outline:
-        """Return the outline of a node at this depth below its field."""
-        heap = self._heap
-        if depth == _MAX_DEPTH or node in heap.immutable or node not in heap.parts:
-            return node
-        shape, children = heap.parts[node]
-        if shape is _CONTAINERS.get(shape.cls) and node not in heap.with_mutable_keys:
-            items = (*map(self.by_depth[depth + 1], children),)
-            if items == children:  # No item has a lazy object.
-                return node
-        elif self._allows_lazy_objects(shape):
-            items = ()
-        else:
-            return node
-        if (shape, items) not in self._ids:
-            outline = -1 - len(self.lazy_parts)  # negative, so that it equals no node
-            self.lazy_parts[outline] = shape, items
-            self._ids[shape, items] = outline
-        return self._ids[shape, items]
-
-
 class AttributeRecorder:
     """Gives lazy objects to one run at a time, and describes what that run has changed.
 
     `reads` is the list `PythonTierInstances.reads`, in which an integer stands for a whole field.
     The recorder only appends to it.  The caches clear it before a run, and store the run under it.
 
-    The calls for one run are:
+    The calls for one run come from several modules, in this order:
 
-        start(instance)
-        obj = open(field, node, mask)   # on the first read of each field
-        freeze(field, obj, mask)        # after a step; after a claim, `change`
-        stop()                          # or `read_everything`, if the objects are still needed
+    1. `start`, from `ViewRecorder.start` for a step, and from `claims.py` for a claim.
+    2. `open`, from `instances.py`, when the run first reads a field that has lazy objects.
+    3. `freeze` after a step, or `change` after a claim, from `instances.py` for each such field.
+       `ViewRecorder.changes` then takes the step's `templates` for the cache.
+    4. `stop`, from `runs.py` or `claims.py`, before they check the globals for changes.
 
+    `read_everything` may end the recording at any point, if the objects are needed for longer.
     Classes have hooks only between `open` and `stop`.  On a later hit, the cache calls `apply`.
     """
 
@@ -216,7 +134,7 @@ class AttributeRecorder:
         self._heap, self._reads = heap, reads
         self._lazy: _LazyObjects = {}
         self._hook = self._make_hook(self._lazy)
-        self._outlines = _Outlines(heap, _LazyClasses(description, heap, self._hook))
+        self._outlines = Outlines(heap, LazyClasses(description, heap, self._hook))
         self._lazy_parts = self._outlines.lazy_parts
         self._roots = cache(partial(_Place, heap, self._outlines.by_depth))
         self._origins = lru_cache(_MAX_ANSWERS)(partial(_Origin, heap))
@@ -229,7 +147,7 @@ class AttributeRecorder:
         """Their new values, once they are frozen; `None` for no change."""
         self._containers: dict[int, tuple[_Origin, PyObject]] = {}
         """By `id`: the origin of each container of lazy objects, and the container."""
-        self._answers: dict[_Place, _Outline] = {}
+        self._answers: dict[_Place, Outline] = {}
         """The answer to the last probe of each place."""
         self._hooked: set[type] = set()
         """The classes that now have `_hook` as their `__getattribute__`."""
@@ -291,7 +209,7 @@ class AttributeRecorder:
 
         return get_attribute
 
-    def _ask(self, place: _Place, probe: Probe) -> _Outline:
+    def _ask(self, place: _Place, probe: Probe) -> Outline:
         """Record a probe and return its answer.  A run sees the state in no other way."""
         self._reads.append(probe)
         # The caller thaws the answer, in which a reference to the spec becomes `heap.root`.
@@ -307,7 +225,7 @@ class AttributeRecorder:
             return self._thaw(place, outline, mask)
         return self._heap.thawers[outline]()  # a new, ordinary object with that value
 
-    def _thaw(self, place: _Place, outline: _Outline, mask: int) -> PyObject:
+    def _thaw(self, place: _Place, outline: Outline, mask: int) -> PyObject:
         """Return a lazy object, or a container that has some."""
         origin = self._origins(place, mask, *self._lazy_parts[outline])
         cls = origin.shape.cls
@@ -383,11 +301,11 @@ class _TemplateBuilder:
         heap: Heap,
         lazy: _LazyObjects,
         containers: Mapping[int, tuple[_Origin, PyObject]],
-        answers: Mapping[_Place, _Outline],
+        answers: Mapping[_Place, Outline],
     ) -> None:
         self._heap = heap
         self._lazy, self._containers, self._answers = lazy, containers, answers
-        self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, _CONTAINERS[dict]))
+        self._dict_orders = lru_cache(_MAX_ANSWERS)(partial(heap.child_order, CONTAINERS[dict]))
 
     def is_same(self, place: _Place, template: Template) -> bool:
         """Return whether a template leaves a place unchanged, given the recorded answers.
@@ -406,7 +324,7 @@ class _TemplateBuilder:
         and add each mutable object to `heap.visited` once for each place that holds it.
         """
         heap = self._heap
-        if id(obj) in self._containers and depth < _MAX_DEPTH:
+        if id(obj) in self._containers and depth < MAX_DEPTH:
             return self._container_template(obj, field, depth, mask)
         if id(obj) not in self._lazy:
             return heap.freeze(obj, mask)
