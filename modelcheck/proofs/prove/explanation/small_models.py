@@ -14,15 +14,14 @@ For example, let a step require `100 in x`, for an `x: set[int]`.  Step 1 assert
 the four keys.  Step 2 tries `key not in x` for each, and succeeds for all but one, which must be
 100.  Step 3 gives `{100}`.
 
-`ModelSearch` takes steps 1 and 2, and returns a `SmallModel` for step 3.  A new kind of value needs
-a case in both `ModelSearch._bound_value` and `SmallModel.decode`.
+`ModelSearch` builds the constraints of steps 1 and 2, `_GreedyMaxSat` solves them, and `SmallModel`
+takes step 3.  A new kind of value needs a case in both `ModelSearch._bound_value` and
+`SmallModel.decode`.
 
 A type has one *family* for each shape of its values.  For `Ping | Vote`, one family has the `value`
 `Vote(n)`, the `bound` variable `n`, and the `guard` that `n` is within its type.
 
-Once a model is found, `_model` satisfies every assertion in the solver.  So if the effort runs out
-during step 2, the result is still a model of the query, only a larger one.  Step 1 may exclude all
-models, so finding none proves nothing.
+Step 1 may exclude all models, so finding none proves nothing.
 
 Tests: `tests/unit/proofs/test_failure_explanations.py`.
 """
@@ -80,6 +79,56 @@ class _Preference(NamedTuple):
     formula: Formula
 
 
+class _GreedyMaxSat:
+    """A solver with hard and soft constraints, whose checks share one budget of `_EFFORT`.
+
+    First `require` the hard constraints, then `check` them, and then `prefer` the soft ones.
+    `prefer` asserts only what `model` satisfies.  So if the budget runs out, `model` still meets
+    the hard constraints, and merely fewer of the soft ones.
+    """
+
+    def __init__(self, deadline: Deadline) -> None:
+        self._deadline = deadline
+        self._solver = z3.SimpleSolver()
+        self._max_effort = self._total_effort() + _EFFORT
+        self.model: Term = None
+        """The z3 model from the last satisfiable check."""
+
+    def require(self, *formulas: Formula) -> None:
+        """Assert hard constraints.  They are never retracted."""
+        self._solver.add(*formulas)
+
+    def prefer(self, preferences: Sequence[Formula]) -> None:
+        """Assert each preference that is consistent with the earlier ones, by bisection.
+
+        Requires: `check` has found a model since the last call of `require`.
+        """
+        # Most preferences can be met, so one check usually settles many.
+        together = smt.conj_all(preferences)
+        if smt.is_true_in(self.model, together) or self.check(together):
+            self._solver.add(together)
+        elif half := len(preferences) // 2:
+            self.prefer(preferences[:half])
+            self.prefer(preferences[half:])
+
+    def check(self, formula: Formula) -> bool:
+        """Return whether z3 finds a model with `formula` too, and if so store it in `model`.
+
+        `formula` is not asserted.  `False` may also mean that the effort has run out.
+        """
+        if (effort := self._max_effort - self._total_effort()) <= 0:
+            return False
+        self._solver.set(rlimit=min(effort, _EFFORT // 4))
+        answer = check_with_deadline(self._solver, self._deadline, smt.as_term(formula))
+        if isinstance(answer, Sat):
+            self.model = answer.model
+        return isinstance(answer, Sat)
+
+    def _total_effort(self) -> int:
+        """Return z3's count of resource units, which includes all solvers of the context."""
+        return int(getattr(self._solver.statistics(), "rlimit_count", 0))
+
+
 class ModelSearch:
     """The search for a model of `query`, in which no sort exceeds its size in `bounds`.
 
@@ -95,17 +144,14 @@ class ModelSearch:
         deadline: Deadline,
         expansion: type[BoundedSorts],
     ) -> None:
-        self._conditions, self._query, self._deadline = conditions, query, deadline
+        self._conditions, self._query = conditions, query
         self._signature = conditions.spec.signature
         # Reading the post-state may define further cardinalities, so this must be a live view.
         step_cardinalities = query.step.cardinalities if query.step else {}
         cardinalities = ChainMap(step_cardinalities, {**conditions.cardinalities})
         self._sorts = expansion(conditions.sorts, cardinalities, bounds, deadline)
         self._keys = [z3.FreshInt() for _ in range(_MAX_KEYS)]
-        self._solver = z3.SimpleSolver()
-        self._max_effort = self._total_effort() + _EFFORT
-        self._model: Term = None
-        """The z3 model from the last satisfiable check."""
+        self._solver = _GreedyMaxSat(deadline)
 
     def solve(self, lemmas: Iterable[Formula], shown: Iterable[fo.Value]) -> SmallModel | None:
         """Return a model, if one is found.  It minimises the constants, the sizes, then `shown`.
@@ -123,13 +169,13 @@ class ModelSearch:
         of_constants = self._bound_values(conditions.spec.constants.values())
         of_sorts = [formula for sort in self._sorts.elements for formula in self._bound_sort(sort)]
         of_state = self._bound_values(shown)
-        if not self._check(True):
+        if not self._solver.check(True):
             return None
         # For integers nothing is asserted, so the model stays valid.
         of_keys = self._bound_values(map(fo.SymbolicInt, self._keys))
         for preferences in (of_constants, of_sorts, of_state, of_keys):
-            self._prefer(preferences)
-        return SmallModel(self._model, self._signature, self._sorts, self._keys)
+            self._solver.prefer(preferences)
+        return SmallModel(self._solver.model, self._signature, self._sorts, self._keys)
 
     def _bound_sort(self, sort: str) -> list[Formula]:
         """Assert that a prefix of its constants enumerates a sort, and return preferences."""
@@ -137,7 +183,7 @@ class ModelSearch:
         elements, size = self._sorts.elements[sort], sort_size_constant(sort)
         # `_assert` would expand away the quantifier that limits the sort.  The order makes `Node1`
         # the least element.  For a symmetric sort, nothing else mentions that relation.
-        self._solver.add(*self._sorts.axioms(sort, self._signature.order_relation(sort)))
+        self._solver.require(*self._sorts.axioms(sort, self._signature.order_relation(sort)))
         # An element that the spec names should have the same position as in the declared model.
         for index, named in self._signature.named_elements.get(sort, {}).items():
             preferences.append(
@@ -218,37 +264,7 @@ class ModelSearch:
         return members
 
     def _assert(self, formula: Formula) -> None:
-        self._solver.add(self._sorts.expand(formula))
-
-    def _prefer(self, preferences: Sequence[Formula]) -> None:
-        """Assert each preference that is consistent with the earlier ones, by bisection.
-
-        Requires: there is a model, and the preferences need no further expansion.
-        """
-        # Most preferences can be met, so one check usually settles many.
-        together = smt.conj_all(preferences)
-        if smt.is_true_in(self._model, together) or self._check(together):
-            self._solver.add(together)
-        elif half := len(preferences) // 2:
-            self._prefer(preferences[:half])
-            self._prefer(preferences[half:])
-
-    def _check(self, formula: Formula) -> bool:
-        """Return whether z3 finds a model with `formula` too, and if so store it in `_model`.
-
-        `formula` is not asserted.  `False` may also mean that the effort has run out.
-        """
-        if (effort := self._max_effort - self._total_effort()) <= 0:
-            return False
-        self._solver.set(rlimit=min(effort, _EFFORT // 4))
-        answer = check_with_deadline(self._solver, self._deadline, smt.as_term(formula))
-        if isinstance(answer, Sat):
-            self._model = answer.model
-        return isinstance(answer, Sat)
-
-    def _total_effort(self) -> int:
-        """Return z3's count of resource units, which includes all solvers of the context."""
-        return int(getattr(self._solver.statistics(), "rlimit_count", 0))
+        self._solver.require(self._sorts.expand(formula))
 
 
 @frozen(eq=False)
