@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice, pairwise
-from typing import Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 from modelcheck.engines.model import random_walks
 from modelcheck.engines.python.spec_model import SpecModel, spec_model
@@ -54,8 +54,23 @@ _WALK_LENGTH: Final = 40
 _MAX_OPTIONS: Final = 200
 """A walk picks each step from at most this many.  Every proof with split loops pays for walks."""
 
-_Matches: TypeAlias = set[tuple[str, str]]
-"""Pairs of an invariant's parameter and a loop's local that have equal values, as `("q", "p")`."""
+
+class _InvariantInLoop(NamedTuple):
+    """An invariant, and a loop in which it is violated."""
+
+    claim: str
+    loop: str
+    """The name of the fragment for one iteration."""
+
+
+class _Equality(NamedTuple):
+    """A parameter of an invariant equals a local of the loop, as in `q == p`.
+
+    Each is a name, or a path such as `m.source`.
+    """
+
+    parameter: str
+    local: str
 
 
 class LoopFindings(NamedTuple):
@@ -133,8 +148,11 @@ class _LoopViolations:
     ) -> None:
         self._model, self._invariants = model, invariants
         self._checker = model.claims(frozenset(invariants).difference(refuted))
-        self._matches: dict[tuple[str, str], _Matches] = {}
-        """By the names of an invariant and a loop, what matched in every violation so far."""
+        self._equalities: dict[_InvariantInLoop, set[_Equality]] = {}
+        """The equalities that were true in every violation so far.
+
+        The invariant is exempt only where they hold, so fewer of them give a wider exemption.
+        """
         self._unprovable: dict[str, int] = {}
 
     def check(self, inner: _InnerState) -> None:
@@ -143,36 +161,37 @@ class _LoopViolations:
         locals_ = _values(running_loops.loop_arguments(cut), inner.locals_)
         state = self._model.system.instances.intern_values(inner.state)
         for hit in self._checker.check_state(state):
-            # `raiser` names an invariant that has raised, which to a proof is being false.
+            # If an invariant has raised, `raiser` names it.  A proof treats that as a violation.
             claim = self._invariants[hit.raiser or hit.name]
             parameters = running_loops.identifiers(claim.function.parameters)
-            matches = {
-                (parameter, local)
+            equalities = {
+                _Equality(parameter, local)
                 for parameter, value in _values(parameters, dict(hit.binding)).items()
                 for local in locals_
                 if locals_[local] == value
             }
-            key = claim.name, cut.iteration.name
-            if key not in self._matches and not _may_restore(claim, cut, inner.action_cuts):
+            site = _InvariantInLoop(claim.name, cut.iteration.name)
+            is_first_violation = site not in self._equalities
+            if is_first_violation and not _may_restore(claim, cut, inner.action_cuts):
                 self._unprovable.setdefault(claim.name, cut.loop.span.line)
-            self._matches[key] = self._matches.get(key, matches) & matches
+            self._equalities[site] = self._equalities.get(site, equalities) & equalities
 
     def findings(self) -> LoopFindings:
         """Return the exemptions that cover all violations so far."""
         exempt = {
-            (name, loop): matches
-            for (name, loop), matches in self._matches.items()
-            if name not in self._unprovable
+            site: equalities
+            for site, equalities in self._equalities.items()
+            if site.claim not in self._unprovable
         }
         # `first_order/induction.py` derives an invariant with this suffix from the lemmas, within
         # one state.  So it is exempt in each loop in which any invariant is.  An empty set of
-        # matches exempts it for all values of its parameters.
+        # equalities exempts it for all values of its parameters.
         quiet = (name for name in self._invariants if name.endswith("_when_quiet"))
-        exempt |= {(name, loop): set() for name in quiet for _, loop in exempt}
+        exempt |= {_InvariantInLoop(name, site.loop): set() for name in quiet for site in exempt}
         exemptions: list[LoopExemption] = []
-        for (name, loop), matches in exempt.items():
-            local_of = dict(sorted(matches))  # This keeps one local for each parameter.
-            exemptions.append(LoopExemption(name, loop, tuple(local_of.items())))
+        for site, equalities in exempt.items():
+            local_of = dict(sorted(equalities))  # This keeps one local for each parameter.
+            exemptions.append(LoopExemption(site.claim, site.loop, tuple(local_of.items())))
         return LoopFindings(tuple(exemptions), self._unprovable)
 
 
