@@ -5,13 +5,15 @@ tests that can be premises.  `scopes` says in which *rows* (sampled states, with
 variables) each is true.  All guesses are tried under no premise, then under one, and so on.  A
 clause is kept if:
 
-1. its conclusion is true in every row that satisfies its premises;
-2. one of those rows satisfies the guess's *witnesses*, without which it is trivially true; and
-3. no clause that was kept before gives that conclusion in all those rows.
+1. it is *true*: its conclusion holds in every row that satisfies its premises;
+2. it is *nontrivial*: one of those rows also satisfies the guess's `witnesses`; and
+3. it is not *subsumed*: no clause that was kept before gives that conclusion in all those rows.
+
+`_Miner` checks the first two conditions, and `_SubsumptionIndex` the third.
 
 For example, a guess compares `len(copy[p])` with `len(log)`, first by `<` and then by `<=`.  The
 initial state refutes `<`.  `<=` holds without premises, and its witness `len(copy[p]) > 0` is true
-in some row, so it is kept.  By rule 3, it is not proposed again under the premise `p in up`.  But
+in some row, so it is kept.  It then subsumes the same conclusion under the premise `p in up`.  But
 if the solver finds that it is not inductive, a later round bans it, and that weaker clause appears.
 
 A clause also has its scope's loops as premises, and the *guards* that keep its terms from raising,
@@ -30,7 +32,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from itertools import combinations, islice, product, starmap
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from modelcheck.compiler.lowering.core.builders import item_at
 from modelcheck.ir import expr as ex
@@ -57,12 +59,6 @@ from modelcheck.proofs.strengthening.samples import BitSlice
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import InferredLemma
 
-_Implications: TypeAlias = defaultdict[Expr, list[tuple[Premise, ...]]]
-"""For each conclusion, the premises from which it is known to follow.
-
-Conclusions are compared by syntax.  A missed match only leaves a redundant lemma.
-"""
-
 _MAX_LEMMAS: Final = 250
 """The most clauses in one round, since each is compiled, encoded and assumed."""
 _COSTLY: Final = (Pattern.DISTINCT, Pattern.NOT_MEMBER, Pattern.SORTED)
@@ -77,8 +73,9 @@ class _Region(NamedTuple):
 
 
 class _Candidate(NamedTuple):
-    """A clause that passes rules 1 and 2, and the rows of its scope that satisfy its premises."""
+    """A true and nontrivial clause, and the rows of its scope that satisfy its premises."""
 
+    scope: Scope
     guess: Guess
     clause: Clause
     rows: BitSlice
@@ -91,19 +88,16 @@ class ListLemmas:
 
     def __init__(self, spec: PreparedSpec, steps: int, deadline: Deadline) -> None:
         """Sample `spec` by walks of `steps` steps in all.  Raises: `CancelledError`."""
-        scopes = [*outermost_scope(spec, steps, deadline).nested()]
-        self._miners = [_Miner(scope, scopes, deadline) for scope in scopes]
-        self._candidates = cl.Candidates(spec)
-        self._quote = partial(quote, module=spec.loaded.module)
-        self._printed: dict[Clause, InferredLemma] = {}
-        """The lemmas of all rounds so far."""
+        self._scopes = [*outermost_scope(spec, steps, deadline).nested()]
+        self._miners = [_Miner(scope, deadline) for scope in self._scopes]
+        self._printer = _LemmaPrinter(spec)
 
     def mine(self, max_premises: int, failed: Container[str]) -> list[InferredLemma]:
         """Return the lemmas, simplest first, with weaker ones in place of those named `failed`.
 
         Raises: `CancelledError`.
         """
-        banned = {clause for clause, lemma in self._printed.items() if lemma.name in failed}
+        banned = self._printer.clauses_named(failed)
         # A costly clause is left out only here, so that its weaker forms do not take its place.
         affordable = (
             (candidate.guess, candidate.clause)
@@ -112,26 +106,39 @@ class ListLemmas:
         )
         clauses = [*islice(affordable, _MAX_LEMMAS)]
         # Different clauses may print as the same lemma.
-        return [*dict.fromkeys(starmap(self._print, clauses))]
+        return [*dict.fromkeys(starmap(self._printer.lemma_for, clauses))]
 
     def _irredundant_candidates(
         self, max_premises: int, banned: Container[Clause]
     ) -> Iterator[_Candidate]:
-        """Yield the candidates of all scopes that pass rule 3.
+        """Yield the candidates of all scopes that are neither banned nor subsumed.
 
         Each suppresses only later ones, so the general ones come first: those with fewer premises,
         and among them those of outer scopes.
         """
-        known: _Implications = defaultdict(list)
+        kept = _SubsumptionIndex(self._scopes)
         for premise_count, miner in product(range(max_premises + 1), self._miners):
             for candidate in miner.candidates(premise_count):
-                if candidate.clause in banned or miner.is_redundant(candidate, known):
+                if candidate.clause in banned or kept.subsumes(candidate):
                     continue
-                for fact, premises in miner.implications(candidate):
-                    known[fact].append(premises)
+                kept.add(candidate)
                 yield candidate
 
-    def _print(self, guess: Guess, clause: Clause) -> InferredLemma:
+
+class _LemmaPrinter:
+    """Prints clauses as lemmas, and remembers them, since `search` refers to a lemma by name."""
+
+    def __init__(self, spec: PreparedSpec) -> None:
+        self._candidates = cl.Candidates(spec)
+        self._quote = partial(quote, module=spec.loaded.module)
+        self._printed: dict[Clause, InferredLemma] = {}
+        """The lemmas of all rounds so far."""
+
+    def clauses_named(self, names: Container[str]) -> set[Clause]:
+        """Return the clauses that have been printed under any of these names."""
+        return {clause for clause, lemma in self._printed.items() if lemma.name in names}
+
+    def lemma_for(self, guess: Guess, clause: Clause) -> InferredLemma:
         """Return the clause as a method, which keeps its name in later rounds."""
         if clause not in self._printed:
             title = guess.pattern.title.format(*map(keyword, guess.terms))
@@ -145,7 +152,7 @@ class ListLemmas:
 
 
 def _printable_form(clause: Clause) -> Clause:
-    """Name the items of each list for `_print`, since `isinstance` narrows only a variable.
+    """Name the items of each list for printing, since `isinstance` narrows only a variable.
 
     `log[i]` becomes `x`.  The loop `for i in range(len(log))` becomes `for x in log`, or if the
     clause needs both variables, `for i, x in enumerate(log)`.
@@ -187,11 +194,9 @@ def _narrows_twice(clause: Clause) -> bool:
 class _Miner:
     """Finds the premises for the guesses of one scope.  Only its cache changes."""
 
-    def __init__(self, scope: Scope, scopes: Sequence[Scope], deadline: Deadline) -> None:
+    def __init__(self, scope: Scope, deadline: Deadline) -> None:
         self._scope, self._deadline = scope, deadline
         self._loop_variables = frozenset(variables(*scope.loops))
-        self._inner_scopes = [other for other in scopes if {*scope.loops} <= {*other.loops}]
-        """This scope and those within it, in all of which its clauses apply."""
         self._known_regions: dict[tuple[frozenset[str], int], list[_Region]] = {}
         """The cache of `_regions`."""
         templates = Templates(scope, deadline)
@@ -212,24 +217,10 @@ class _Miner:
             relates_two_tests = premise_count == 1 and guess.terms[0] in self._tests
             for clause, rows in self._true_clauses(guess, premise_count):
                 if clause.conclusion not in clause.premises and not _narrows_twice(clause):
-                    yield _Candidate(guess, clause, rows, relates_two_tests)
-
-    def is_redundant(self, candidate: _Candidate, known: _Implications) -> bool:
-        """Return whether the candidate fails rule 3."""
-        given, conclusion = candidate.clause
-        # `unless` has the conclusions of other guesses that make this one needless.
-        sufficient = (conclusion, *candidate.guess.unless)
-        earlier = [premises for fact in sufficient for premises in known.get(fact, ())]
-        # Given `B implies C`, rule 3 drops `A implies C` if `A` implies `B` in the rows.  The
-        # solver then needs `A implies B` as a lemma.  So a clause between two tests is dropped only
-        # if it literally has all the premises of the earlier one.
-        if candidate.relates_two_tests:
-            earlier = [premises for premises in earlier if {*premises} <= {*given}]
-        # Does an earlier clause apply in every row in which this one does?
-        return any(self._scope.is_true(candidate.rows, premises) for premises in earlier)
+                    yield _Candidate(self._scope, guess, clause, rows, relates_two_tests)
 
     def _true_clauses(self, guess: Guess, premise_count: int) -> Iterator[tuple[Clause, BitSlice]]:
-        """Yield the clauses that pass rules 1 and 2, each with the rows of its premises."""
+        """Yield the true and nontrivial clauses, each with the rows of its premises."""
         scope = self._scope
         guards = scope.guards(*guess.terms)
         # `where` returns the rows in which all its arguments are true, as a bit mask.
@@ -241,38 +232,9 @@ class _Miner:
         for conclusion in guess.conclusions:
             refuting = defined & ~scope.where(conclusion)
             for premises, rows in regions:
-                if not rows & refuting and rows & nontrivial:  # rules 1 and 2
+                if not rows & refuting and rows & nontrivial:
                     given = tuple(dict.fromkeys((*scope.loops, *guards, *premises)))
                     yield Clause(given, conclusion), rows & defined
-
-    def implications(self, candidate: _Candidate) -> Iterator[tuple[Expr, tuple[Premise, ...]]]:
-        """Yield each fact that is known once the candidate is kept, with its premises.
-
-        Facts are looked up by syntax.  So one about `copy[p]` is also yielded for `copy[q]`, and
-        for the `copy[x.to]` of an inner scope.
-        """
-        guess, (given, conclusion) = candidate.guess, candidate.clause
-        # The conclusions are alternatives, best first, so this one suppresses the later ones.
-        this_and_worse = guess.conclusions[guess.conclusions.index(conclusion) :]
-        # A corollary is a weaker guess, as `low <= high + 1` is for `low <= high`.
-        facts = (*this_and_worse, *guess.corollaries)
-        free = {*variables(*given, *facts)} - self._loop_variables
-        for terms in self._substitutions(free):
-            premises = tuple(rename(premise, {}, terms) for premise in given)
-            for fact in facts:
-                yield rename(fact, {}, terms), premises
-
-    def _substitutions(self, names: Container[str]) -> Iterator[dict[str, Expr]]:
-        """Yield each way to replace the parameters among `names` by the keys of one inner scope.
-
-        A *key* is a term that can index a dict, such as `q`, `leader` or `x.to`.
-        """
-        used = [parameter for parameter in self._scope.parameters if parameter.name in names]
-        choices: list[tuple[Expr, ...]] = []
-        for scope in self._inner_scopes:
-            choices += product(*(values_of(parameter.type, scope.keys) for parameter in used))
-        for keys in dict.fromkeys(choices):
-            yield dict(zip(variables(*used), keys, strict=True))
 
     def _regions(self, names: frozenset[str], count: int) -> list[_Region]:
         """Return the conjunctions of `count` tests of the variables `names`, weakest first."""
@@ -292,3 +254,67 @@ class _Miner:
             regions.sort(key=lambda region: region.rows.bit_count(), reverse=True)
             self._known_regions[names, count] = regions
         return self._known_regions[names, count]
+
+
+class _SubsumptionIndex:
+    """The clauses that one round has kept, indexed by what they conclude."""
+
+    def __init__(self, scopes: Sequence[Scope]) -> None:
+        self._scopes = scopes
+        self._premises: defaultdict[Expr, list[tuple[Premise, ...]]] = defaultdict(list)
+        """For each conclusion, the premises from which it is known to follow.
+
+        Conclusions are compared by syntax.  A missed match only leaves a redundant lemma.
+        """
+        self._inner_scopes: dict[Scope, list[Scope]] = {}
+        """The cache of `_scopes_within`."""
+
+    def subsumes(self, candidate: _Candidate) -> bool:
+        """Return whether a kept clause gives the candidate's conclusion in all of its rows."""
+        given, conclusion = candidate.clause
+        # `unless` has the conclusions of other guesses that make this one needless.
+        sufficient = (conclusion, *candidate.guess.unless)
+        earlier = [premises for fact in sufficient for premises in self._premises.get(fact, ())]
+        # Given `B implies C`, `A implies C` is subsumed if `A` implies `B` in the rows.  The
+        # solver then needs `A implies B` as a lemma.  So a clause between two tests is dropped only
+        # if it literally has all the premises of the earlier one.
+        if candidate.relates_two_tests:
+            earlier = [premises for premises in earlier if {*premises} <= {*given}]
+        # Does an earlier clause apply in every row in which this one does?
+        return any(candidate.scope.is_true(candidate.rows, premises) for premises in earlier)
+
+    def add(self, candidate: _Candidate) -> None:
+        """Keep a candidate: record each fact that follows from it, with its premises.
+
+        Facts are looked up by syntax.  So one about `copy[p]` is also recorded for `copy[q]`, and
+        for the `copy[x.to]` of an inner scope.
+        """
+        guess, (given, conclusion) = candidate.guess, candidate.clause
+        # The conclusions are alternatives, best first, so this one suppresses the later ones.
+        this_and_worse = guess.conclusions[guess.conclusions.index(conclusion) :]
+        # A corollary is a weaker guess, as `low <= high + 1` is for `low <= high`.
+        facts = (*this_and_worse, *guess.corollaries)
+        free = {*variables(*given, *facts)} - {*variables(*candidate.scope.loops)}
+        for terms in self._substitutions(candidate.scope, free):
+            premises = tuple(rename(premise, {}, terms) for premise in given)
+            for fact in facts:
+                self._premises[rename(fact, {}, terms)].append(premises)
+
+    def _substitutions(self, outer: Scope, names: Container[str]) -> Iterator[dict[str, Expr]]:
+        """Yield each way to replace the parameters among `names` by the keys of one inner scope.
+
+        A *key* is a term that can index a dict, such as `q`, `leader` or `x.to`.
+        """
+        used = [parameter for parameter in outer.parameters if parameter.name in names]
+        choices: list[tuple[Expr, ...]] = []
+        for scope in self._scopes_within(outer):
+            choices += product(*(values_of(parameter.type, scope.keys) for parameter in used))
+        for keys in dict.fromkeys(choices):
+            yield dict(zip(variables(*used), keys, strict=True))
+
+    def _scopes_within(self, outer: Scope) -> list[Scope]:
+        """Return `outer` and the scopes nested in it.  Its clauses apply in all of them."""
+        if outer not in self._inner_scopes:
+            loops = {*outer.loops}
+            self._inner_scopes[outer] = [scope for scope in self._scopes if loops <= {*scope.loops}]
+        return self._inner_scopes[outer]
