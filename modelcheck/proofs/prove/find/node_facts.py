@@ -3,23 +3,30 @@
 `guard_lemmas.node_lemmas` samples reachable states and calls `add_limits` and `add_facts`, which
 fill in each template in every well-typed way, and keep the instances that no sample violates.
 
-A handler replaces its node's whole record, and its guard, that a message is in transit, does not
-last.  So a *fact* here does not come from a write: it is a test of one part of the state, which its
-type suggests.  With `nodes: dict[Node, Process]`, the candidates have these forms:
+A *fact* is a test of one part of the state, derived from that part's type: a set gives a membership
+test, for example.  `guard_lemmas` derives its tests from writes and their guards instead.  That
+does not work for a message handler, which overwrites its node's whole record, and whose guard (the
+message is in transit) does not stay true.
 
-    always true     nodes[p].me == p           and      len(faulty) <= F
-    a consequence   v in nodes[p].delivered    implies  len(nodes[p].heard[v]) > 2 * F
+With `nodes: dict[Node, Process]`, there is one `LemmaForm` for each of these kinds of candidate:
+
+    LIMIT           len(faulty) <= F
+    ALWAYS_TRUE     nodes[p].me == p
+    CONSEQUENCE     v in nodes[p].delivered    implies  len(nodes[p].heard[v]) > 2 * F
                     q in nodes[p].heard[v]     implies  v in nodes[q].sent or q in faulty
-    no loss         v in nodes[q].sent         implies  Echo(q, p, v) in net
+    NO_LOSS         v in nodes[q].sent         implies  Echo(q, p, v) in net
                                                         or q in nodes[p].heard[v] or p in faulty
-    a single vote   Echo(q, p, v) in net
+    SINGLE_VOTE     Echo(q, p, v) in net
                     and nodes[r].echo[q] == w  imply    v == w or q in faulty
-    a witness       m in history               implies  any(m in nodes[p].delivered for p in Node)
-    an order        nodes[q].decision == v
+    WITNESS         m in history               implies  any(m in nodes[p].delivered for p in Node)
+    ORDER           nodes[q].decision == v
                     and p < q                  imply    nodes[p].decision == v or p in faulty
-    a link          (o, m) in sent
+    LINK            (o, m) in sent
                     and (r, m) in sent         imply    o == r
-    through a link  q in nodes[p].acks[m]
+
+A `LINK` says that one variable determines a node.  A `CONSEQUENCE` can then be about that node:
+
+                    q in nodes[p].acks[m]
                     and (o, m) in sent         imply    (o, m) in nodes[q].pending
 
 A *threshold* is a test of the spec that waits for a count, as `len(nodes[p].heard[v]) > 2 * F`.  An
@@ -34,7 +41,7 @@ A redundant candidate is not free: the prover may cite it, and must then prove i
 form leaves out what simpler candidates explain.
 
 Nothing here is trusted, or has to preserve meaning: the candidates that a claim needs are proved.
-To add a form, call `_add` from a method that `_Implications.add_all` runs, and give it a summary.
+To add a form, add it to `LemmaForm`, and call `_add` from a method that `add_all` runs.
 
 Tests: `tests/unit/proofs/test_guard_lemmas.py` lists lemmas that pruning must keep, in
 `test_the_attributes_of_nodes_are_related_to_messages_and_thresholds` and
@@ -45,6 +52,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from enum import Enum
 from functools import partial
 from itertools import (
     chain,
@@ -55,7 +63,7 @@ from itertools import (
     starmap,
 )
 from operator import attrgetter
-from typing import Final, NamedTuple, cast
+from typing import NamedTuple, cast
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
@@ -70,17 +78,21 @@ from modelcheck.proofs.strengthening import existentials, vocabulary
 from modelcheck.proofs.strengthening.predicate_templates import Template, atom_templates
 from modelcheck.source.frozen import frozen
 
-_SUMMARIES: Final = {
-    "{}_is_limited": "A limit on `{}` stays true.",
-    "{}_is_well_formed": "This is true of `{}` in every state.",
-    "{}_entails": "This follows from what `{}` records.",
-    "{}_has_witness": "What `{}` records is known to some node.",
-    "{}_is_unique": "`{}` gives at most one node for each key.",
-    "{}_is_in_order": "What `{}` records of a node is true of the earlier ones.",
-    "{}_loses_nothing": "What was sent is in `{}`, or has arrived.",
-    "{}_has_one_vote": "A correct node has one value in `{}`, whoever hears it.",
-}
-"""The docstring of a lemma, by the pattern of its name."""
+
+class LemmaForm(Enum):
+    """A form of candidate, with the name and docstring of its lemmas.  `{}` stands for a field."""
+
+    LIMIT = "{}_is_limited", "A limit on `{}` stays true."
+    ALWAYS_TRUE = "{}_is_well_formed", "This is true of `{}` in every state."
+    CONSEQUENCE = "{}_entails", "This follows from what `{}` records."
+    WITNESS = "{}_has_witness", "What `{}` records is known to some node."
+    LINK = "{}_is_unique", "`{}` gives at most one node for each key."
+    ORDER = "{}_is_in_order", "What `{}` records of a node is true of the earlier ones."
+    NO_LOSS = "{}_loses_nothing", "What was sent is in `{}`, or has arrived."
+    SINGLE_VOTE = "{}_has_one_vote", "A correct node has one value in `{}`, whoever hears it."
+
+    def __init__(self, title: str, summary: str) -> None:
+        self.title, self.summary = title, summary
 
 
 class _Vote(NamedTuple):
@@ -154,25 +166,29 @@ class Collector:
     """The possible exemptions: `p in field`, or its negation, for each set of nodes."""
 
     def add(
-        self, title: str, premises: tuple[Expr, ...], conclusion: Expr, nodes: Sequence[Expr] = ()
+        self,
+        form: LemmaForm,
+        premises: tuple[Expr, ...],
+        conclusion: Expr,
+        may_be_faulty: Sequence[Expr] = (),
     ) -> bool:
         """Add a clause with at most two exemptions, and return whether it is now in `found`.
 
-        `title` is a key of `_SUMMARIES`.  `nodes` are the terms that may be exempt; those of other
-        types are ignored.  A clause is left out if a sample violates it, none satisfies its
-        premises, or they contain its conclusion.
+        An exemption may be about any node in `may_be_faulty`; terms of other types are ignored.
+        The clause is left out if a sample violates it, if no sample satisfies its premises, or if
+        the premises contain the conclusion.
         """
         if conclusion in walk(*premises) or not self.samples.occurs(premises):
             return False
         # An exemption that always applies, as to a suspected node, would allow any conclusion.
-        faults = _instances(self.faults, nodes)
+        faults = _instances(self.faults, may_be_faulty)
         exemptions = [fault for fault in faults if not self.samples.holds(premises, fault)]
         for chosen in ((), *combinations(exemptions, 1), *combinations(exemptions, 2)):
             clause = cl.Clause(premises, disjunction((conclusion, *chosen)))
             if self.samples.holds(*clause):
                 field = _field(clause.condition)
-                summary = _SUMMARIES[title].format(field)
-                self.found.add(title.format(field), summary, clause, clause.parameters)
+                title, summary = form.title.format(field), form.summary.format(field)
+                self.found.add(title, summary, clause, clause.parameters)
                 return True
         return False
 
@@ -190,7 +206,7 @@ class _Facts(NamedTuple):
 def add_limits(normal: NormalModule, collector: Collector) -> None:
     """Add the limits on a number of nodes, as `len(faulty) <= F`.
 
-    `node_lemmas` calls this first, and takes all that the collector then has for the limits.
+    `node_lemmas` calls this before `add_facts`, and treats every candidate found so far as a limit.
     Raises: `CancelledError`.
     """
     # `bounds` guesses limits on the sizes of sets, from `@init` and the guards.
@@ -198,7 +214,7 @@ def add_limits(normal: NormalModule, collector: Collector) -> None:
         # Any other count, such as `len(decisions) <= 1`, would only repeat a claim.
         counted_sorts = {*map(vocabulary.counted_sort, walk(limit))}
         if counted_sorts.intersection(node_sorts(normal)):
-            collector.add("{}_is_limited", premises=(), conclusion=limit)
+            collector.add(LemmaForm.LIMIT, premises=(), conclusion=limit)
 
 
 def add_facts(normal: NormalModule, thresholds: Iterable[Template], collector: Collector) -> None:
@@ -213,7 +229,7 @@ def _add_constant_facts(normal: NormalModule, collector: Collector) -> list[Expr
     `stored_templates` tests each part of the state: a flag as it is, a collection by `x in part`,
     and an enum, sort or union by `part == x`.  So a fact that is a `Compare` is an equality.
     """
-    add_if_constant = partial(collector.add, "{}_is_well_formed", ())
+    add_if_constant = partial(collector.add, LemmaForm.ALWAYS_TRUE, ())
     others: list[Expr] = []
     for fact in _conditions(vocabulary.stored_templates(normal)):
         if add_if_constant(fact):
@@ -289,7 +305,7 @@ class _Implications:
             self._add_witnesses(fact, facts)
             self._add_earlier_nodes(fact)
             for about_nodes in _instances((*self._faults, *self._orders), _variables(fact)):
-                self._add("{}_entails", (fact,), about_nodes)
+                self._add(LemmaForm.CONSEQUENCE, (fact,), about_nodes)
         self._add_links(facts)
         for count in counts:  # What a count says of other fields follows from its members.
             self._add_consequences(count, [fact for fact in facts if _field(fact) == _field(count)])
@@ -299,8 +315,9 @@ class _Implications:
 
     def _add_consequences(self, premise: Expr, conclusions: Sequence[Expr]) -> None:
         elements = _variables(premise)
+        nodes = (*elements, *self._constants)
         for conclusion in _instances(conclusions, elements):
-            self._add("{}_entails", (premise,), conclusion, (*elements, *self._constants))
+            self._add(LemmaForm.CONSEQUENCE, (premise,), conclusion, may_be_faulty=nodes)
 
     def _nodes_in(self, condition: Expr) -> list[ex.Local]:
         return [local for local in _variables(condition) if local.type in self._node_sorts]
@@ -322,7 +339,7 @@ class _Implications:
                 named = _instances([body], (*values, *nodes))
                 if not any(self._samples.holds((premise,), simpler) for simpler in named):
                     exists = cl.satisfiable((cl.loop(witness), body))  # `any(body for witness ...)`
-                    self._add("{}_has_witness", (premise,), exists)
+                    self._add(LemmaForm.WITNESS, (premise,), exists)
 
     def _add_earlier_nodes(self, fact: Expr) -> None:
         """Add that a fact about one node of an ordered sort is true of the earlier nodes too."""
@@ -330,7 +347,8 @@ class _Implications:
             case [ex.Local(name, ty.SortType(symmetric=False)) as node]:
                 earlier = replace(node, name="earlier")
                 premises = fact, ex.Compare(ex.Relation.LT, earlier, node)
-                self._add("{}_is_in_order", premises, rename(fact, {name: earlier.name}), [earlier])
+                conclusion = rename(fact, {name: earlier.name})
+                self._add(LemmaForm.ORDER, premises, conclusion, may_be_faulty=[earlier])
             case _:
                 pass
 
@@ -344,7 +362,7 @@ class _Implications:
                     continue
                 target = replace(node, name="linked")
                 link = _Link(rename(fact, {node.name: target.name}), key=keys[0], target=target)
-                is_unique = self._add("{}_is_unique", (fact, link.fact), cl.equal(node, target))
+                is_unique = self._add(LemmaForm.LINK, (fact, link.fact), cl.equal(node, target))
                 if is_unique:
                     for premise in facts:
                         self._add_through_link(premise, link, facts)
@@ -363,19 +381,22 @@ class _Implications:
                     continue
                 one_premise_suffices = any(holds((premise,), conclusion) for premise in premises)
                 if not one_premise_suffices:
-                    self._add("{}_entails", premises, conclusion)
+                    self._add(LemmaForm.CONSEQUENCE, premises, conclusion)
 
     def _add_no_loss(self, message: Expr, facts: Sequence[Expr]) -> None:
-        """Add that what `message` implies of its sender implies the message, or its receipt.
+        """Add that a message that was sent, and is no longer in transit, has been received.
 
-        This is "no loss" in the table above.  The caller tries every fact as the `message`.
+        `message` is the test that it is in transit, such as `Echo(q, p, v) in net`.  Nothing marks
+        the facts that have these three roles, so all are tried and the samples decide.
         """
         elements = _variables(message)
         for sent, received in permutations(_instances(facts, elements), 2):
-            # The receipt names all that the message does, and the sender forgets the recipient.
+            # `received` has all the variables of the message.  `sent` has fewer, since a sender
+            # records that it has sent `v`, but not to whom.
             has_form = free_names(sent) < free_names(received) == free_names(message)
             if has_form and self._samples.holds((message,), sent):
-                self._add("{}_loses_nothing", (negation(message), sent), received, elements)
+                premises = negation(message), sent
+                self._add(LemmaForm.NO_LOSS, premises, received, may_be_faulty=elements)
 
     def _add_single_vote(self, first: Expr, second: Expr) -> None:
         """Try each way to read two facts, with distinct variables, as votes of one node."""
@@ -390,7 +411,7 @@ class _Implications:
             # Quorums intersect in a correct node, so the exemption loses nothing.
             voter_is_faulty = _instances(self._faults, (vote.voter,))
             conclusion = disjunction((agree, *voter_is_faulty))
-            self._add("{}_has_one_vote", (first, by_same_voter), conclusion)
+            self._add(LemmaForm.SINGLE_VOTE, (first, by_same_voter), conclusion)
 
 
 def _readings_as_vote(fact: Expr) -> Iterator[_Vote]:
