@@ -3,7 +3,7 @@
 A *measure* is a part of the state that can move only finitely often in its direction.  A step is
 *monotone* in it if the step keeps it or moves it in that direction: see `measures`.
 
-`ParameterizedProver.find_ranking` runs the search.  A step is *open* until it is in the ranking.
+`ClaimQueries.find_ranking` runs the search.  A step is *open* until it is in the ranking.
 Each round appends one entry:
 
 - an open step that has *ended*: if it keeps the measures so far, it changes nothing; or else

@@ -1,6 +1,6 @@
 """The proof rule for liveness: the protocol terminates, and the claim holds where it stops.
 
-`ParameterizedProver` calls `Rule.extend`, which turns each temporal claim into first-order queries.
+`ClaimQueries` calls `Rule.extend`, which turns each temporal claim into first-order queries.
 They are solved like those of an invariant, and may cite proved lemmas.  The rule concludes
 `leads_to(p, q)` from four premises.  `termination` encodes the first two.
 

@@ -12,6 +12,7 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import NotInductive
 from modelcheck.proofs.first_order.verification_conditions import Query
 from modelcheck.proofs.induction.k_induction import Goal, InductionFailure, Refuted
+from modelcheck.proofs.prove.explanation.claim_results import make_explainer
 from modelcheck.proofs.prove.explanation.failures import FailureExplainer, _Waiting
 from modelcheck.proofs.prove.explanation.refutation import Refuter
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
@@ -231,7 +232,7 @@ def test_the_model_of_a_query_about_one_state_has_no_step(tmp_path):
         [shipped.element_type], lambda p: ~shipped.contains(p)
     )
     query = Query("at rest", has_pre_state=True, premise=(), failure=~is_empty)
-    tracer = prover.make_explainer(prover.prove(), print).tracer()
+    tracer = make_explainer(prover, print).tracer()
     (state,) = tracer.find_model(query, {}).trace.states
     assert [*map(len, state)] == [1, 0, 0, 1]  # `claim` demands that it is ordered too
 

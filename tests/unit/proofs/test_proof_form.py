@@ -12,6 +12,7 @@ from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.induction.k_induction import Proved, Refuted
 from modelcheck.proofs.proof_form.pipeline import proof_form
 from modelcheck.proofs.proof_form.replay import fragment_steps
+from modelcheck.proofs.prove.explanation.claim_results import explain_claims
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
@@ -111,7 +112,7 @@ def load(folder: Path, body: str, claim: str = LOGGED_ONCE) -> PreparedSpec:
 
 
 def prove(spec: PreparedSpec) -> dict:
-    proofs, _ = ParameterizedProver(spec, ("P",), Deadline.after(120)).prove_claims()
+    proofs, _ = explain_claims(ParameterizedProver(spec, ("P",), Deadline.after(120)))
     return {goal.name: proof for goal, proof in proofs}
 
 

@@ -104,7 +104,7 @@ def test_only_a_protocol_that_ends_has_a_ranking(tmp_path, name, ends):
     prover = ParameterizedProver(
         spec, ("Node",), Deadline(None), is_trial=True, selected=("rests",)
     )
-    steps = {step.action for step in prover.rule.system.transitions}
-    ranking = prover.liveness_hints.ranking
+    steps = {step.action for step in prover.queries.rule.system.transitions}
+    ranking = prover.queries.liveness_hints.ranking
     assert (steps <= {*ranking}) == ends, ranking
     assert not ends or "rests" in prover.proved_names()

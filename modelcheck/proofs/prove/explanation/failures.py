@@ -3,7 +3,7 @@
 The prover uses the Houdini algorithm: it assumes all invariants, and drops each that a step can
 break, until the rest are inductive.  Any invariant may thus be a *lemma* for another claim.
 
-`ParameterizedProver` calls `FailureExplainer.explain` for each claim that Houdini has dropped.  The
+`claim_results.py` calls `FailureExplainer.explain` for each claim that Houdini has dropped.  The
 answer is the first of these that applies:
 
 1. `Refuted`.  A first-order model is no trace of the class.  But if it has three nodes, the spec is

@@ -160,8 +160,8 @@ def _search_temporal(
     trials: LemmaTrials, plain: ParameterizedProver, refuted: dict[str, Refuted]
 ) -> None:
     # The ranking of `plain` may rest on claims that turned out not to be inductive.
-    ranking = plain.find_ranking(plain.proved_names())
-    steps = [str(step.action) for step in plain.rule.system.transitions]
+    ranking = plain.queries.find_ranking(plain.proved_names())
+    steps = [str(step.action) for step in plain.queries.rule.system.transitions]
     if cycling := tuple(step for step in steps if step not in ranking.ranking):
         with untrusted_search("lemmas for a ranking", trials.deadline, trials.errors):
             ranking = _rank_with_lemmas(trials, plain, cycling)
@@ -169,7 +169,9 @@ def _search_temporal(
             trials.best = Trial(trials.claims, (), plain.prove().results)  # no lemma is of any use
             return
     trials.ranking = ranking
-    _search_by_ic3(trials, refuted, LivenessGoals(trials.claims, plain.extended.fair_actions))
+    _search_by_ic3(
+        trials, refuted, LivenessGoals(trials.claims, plain.queries.extended.fair_actions)
+    )
 
 
 def _rank_with_lemmas(
@@ -185,7 +187,7 @@ def _rank_with_lemmas(
     trial = trials.try_lemmas(search.print_lemmas(), is_quick=True)
     spec = add_inferred_lemmas(trials.spec, trial.inductive)
     prover = replace(plain, spec=spec, deadline=trials.deadline, is_trial=True)
-    return prover.find_ranking([*filter(trial.is_proved, trial.results)])
+    return prover.queries.find_ranking([*filter(trial.is_proved, trial.results)])
 
 
 class _SizeSearch:

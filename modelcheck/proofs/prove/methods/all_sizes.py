@@ -41,6 +41,7 @@ from modelcheck.proofs.induction.k_induction import (
     is_decided,
 )
 from modelcheck.proofs.prove.attempt import TIME_SHARE_DIVISOR, Attempt, ProofTask
+from modelcheck.proofs.prove.explanation.claim_results import explain_claims
 from modelcheck.proofs.prove.explicit.counterexamples import (
     assumptions_hold,
 )
@@ -115,7 +116,7 @@ def prove_for_all_sizes(task: ProofTask) -> Attempt:
                 record_proofs(task, plain.prove(), attempt)
                 final, omitted = plain, set[str]()
             task.report("explaining the results")
-            proofs, needs = final.prove_claims(omitted, task.notes.append)
+            proofs, needs = explain_claims(final, omitted, task.notes.append)
     except CANCELLATIONS as error:
         return _with_candidates(task, attempt, untried).abandon(stop_reason(error))
     explained = replace(attempt, proofs=(*attempt.proofs, *proofs), needs=needs)
@@ -205,7 +206,7 @@ def _find_best_trial(
     task: ProofTask, plain: ParameterizedProver, attempt: Attempt
 ) -> _SearchOutcome:
     """Finish stage 1, and run stage 2 if it leaves claims open."""
-    hopeless = plain.claims_that_no_lemma_helps()
+    hopeless = plain.queries.claims_that_no_lemma_helps()
     claims = tuple(name for name in task.selected_names if name not in hopeless)
     trial = Trial(claims, lemmas=(), results=plain.prove_safety().results)
     if {*trial.open_claims} <= {*plain.temporal_names}:  # safety is settled

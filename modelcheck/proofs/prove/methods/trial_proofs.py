@@ -75,7 +75,7 @@ class TrialProof:
                 deadline=overtime,
                 for_certificate=False,
                 # This solves no query about a claim, so it must not seek a new ranking.
-                liveness=self.trial.ranking or self.plain.liveness_hints,
+                liveness=self.trial.ranking or self.plain.queries.liveness_hints,
             )
             run = prover.confirm(self.trial.results)
             # The side conditions must start no new search now.  So they get the task's deadline

@@ -126,14 +126,14 @@ def build_parameterized_certificate(
         conditions = replace(conditions, assumptions=conditions.outdated_assumptions)
     inductions = fo_obligations.generate_scripts(conditions, outline, check_cancelled)
     lemma_names = spec.loaded.module.lemma_names()
-    names = (*conditions.left_out, *conditions.queries, *prover.extended.unsupported)
+    names = (*conditions.left_out, *conditions.queries, *prover.queries.extended.unsupported)
     wanted = sorted(names, key=lambda name: name not in lemma_names)
     assumptions = conditions.spec.claims_of_kind(ClaimKind.ASSUME)
     sizes = (fo_obligations.sizes_obligation(conditions),)
     certificate = _assemble(spec, prover.names, assumptions, wanted, sizes, inductions)
     return replace(
         certificate,
-        liveness=prover.liveness_hints,
+        liveness=prover.queries.liveness_hints,
         version=_SORTS_VERSION,
         exemptions=conditions.exemptions,
         eliminates_loops=conditions.eliminates_loops,
