@@ -158,9 +158,9 @@ class StepCache:
 class MissHandler:
     """Runs the spec's code on a miss, and stores the result under the reads that determine it.
 
-    Only this class chooses the keys and decides what may be stored, so it keeps the invariant.
+    This class chooses the keys and decides what may be stored, so it must keep the invariant.
     It assumes that `instances.py`, `views.py` and `attributes.py` append every read of the state to
-    the one list `instances.reads`.  Each `record_` method does the following, in this order:
+    the one list `instances.reads`.  A `record_` method that runs code takes these steps:
 
     1. Clear that list, and run the code.
     2. Widen the probes to whole fields, if the order of a set or a dict may have mattered.

@@ -16,10 +16,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from types import (
-    FunctionType,
-    MethodType,
-)
+from types import FunctionType, MethodType
 from typing import TypeAlias
 
 from modelcheck.engines.python.tier.graph.tables import Row

@@ -9,7 +9,8 @@
 
 The first row that fits applies.  The three in the middle are the *libraries*, whose changes
 `cache_audit.py` examines.  The modules of the last row are *trusted*.  Nothing checks that trust,
-so a wrong entry in `INERT_PACKAGES` can give a false `holds`.
+so a wrong entry in `INERT_PACKAGES` can give a false `holds`.  `__main__` is not watched either,
+unless it is one of the user's modules.
 
 A module is identified by its name.  The name has the type `object`, because it comes from a
 `__name__` or a `__module__`, to which code can assign anything.
