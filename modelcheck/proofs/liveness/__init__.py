@@ -2,7 +2,7 @@
 
 rule             trusted: the premises from which a temporal claim follows
 termination      trusted: the queries that every behaviour and every loop ends
-claim_queries    trusted: the queries that the claim has been met by then
+resting_states   trusted: the queries that the claim has been met by then
 queries          trusted: the types that those two modules share
 conditions       trusted: what the claim demands of states and steps
 enabledness      trusted: when a fair action can change the state

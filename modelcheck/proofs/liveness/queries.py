@@ -1,6 +1,6 @@
 """The queries of the liveness rule, and the auxiliary terms that they use.
 
-`termination` and `claim_queries` make the queries, and `diagnosis` explains one that fails.  The
+`termination` and `resting_states` make the queries, and `diagnosis` explains one that fails.  The
 numbers of the premises are those in `rule`.
 """
 

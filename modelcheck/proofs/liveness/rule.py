@@ -8,7 +8,7 @@ They are solved like those of an invariant, and may cite proved lemmas.  The rul
 2. Every loop within an action ends.
 
 So every behaviour stays in some state forever.  If the behaviour is fair, that is a *resting
-state*: one that no fair action can change.  `claim_queries` encodes what remains for each claim.
+state*: one that no fair action can change.  `resting_states` encodes what remains for each claim.
 
 3. The claim does not raise.  Nor does a step raise or reach a limit of the encoding, for which the
    queries of the safety proof are reused.
@@ -47,7 +47,7 @@ from modelcheck.proofs.first_order import values as fo
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.first_order.verification_conditions import Query, VerificationConditions
 from modelcheck.proofs.induction.k_induction import EVALUATION
-from modelcheck.proofs.liveness import claim_queries, termination
+from modelcheck.proofs.liveness import resting_states, termination
 from modelcheck.proofs.liveness.enabledness import ActionEncoder
 from modelcheck.proofs.liveness.field_measures import state_measures
 from modelcheck.proofs.liveness.measures import Measure
@@ -108,7 +108,7 @@ class Rule:
             *termination.loop_queries(actions, auxiliary),
             *_step_error_queries(safety),
         )
-        resting = claim_queries.encode_resting_states(actions, hints, auxiliary)
+        resting = resting_states.encode_resting_states(actions, hints, auxiliary)
 
         # The cross-check compares these formulas with the Python class.  A key is a name and what
         # the class answers: whether that action can change the state, or whether that claim holds.
@@ -119,7 +119,7 @@ class Rule:
         unsupported: dict[str, str] = {}
         for name in hints.claims:
             try:
-                claim = claim_queries.encode_temporal_claim(actions, name, resting, auxiliary)
+                claim = resting_states.encode_temporal_claim(actions, name, resting, auxiliary)
             except EncodingError as error:
                 unsupported[name] = f"it uses {error.why}"
             else:
