@@ -156,6 +156,15 @@ def _harmless_nodes(node: ast.AST) -> Iterable[ast.AST]:
             return ()
 
 
+def _may_redefine_counter(node: ast.AST) -> bool:
+    """Return whether `node` has the name `Counter`, other than to read or to import it."""
+    match node:
+        case ast.Name(ctx=ast.Load()) | ast.Attribute(ctx=ast.Load()) | ast.alias(asname=None):
+            return False
+        case _:
+            return any(value == "Counter" for _, value in ast.iter_fields(node))
+
+
 def _nodes_given_no_dict(node: ast.AST) -> Iterable[ast.AST]:
     """Return the targets and classes in `node` that certainly receive no plain dict from it."""
     match node:
@@ -207,7 +216,7 @@ def _find_accesses(nodes: Iterable[ast.AST]) -> _Accesses:
 
 
 def _dict_receivers(
-    nodes: Iterable[ast.AST], names: Mapping[ast.AST, str], accesses: _Accesses
+    nodes: Collection[ast.AST], names: Mapping[ast.AST, str], accesses: _Accesses
 ) -> set[str]:
     """Return the attributes, classes and functions that may get a plain dict.
 
@@ -218,6 +227,8 @@ def _dict_receivers(
 
     A dict that the spec itself stores, or a class that it passes to a library, is not noticed.
     """
+    if any(map(_may_redefine_counter, nodes)):
+        return set(names.values())
     ruled_out = set[ast.AST]()
     for node in nodes:
         ruled_out.update(_nodes_given_no_dict(node))

@@ -64,6 +64,11 @@ MATCHING = f"""{RECORD}
         (f"from collections import UserDict\n{RECORD}", "self == Table(UserDict())"),
         (f"from collections import ChainMap\n{RECORD}", "self == Table(ChainMap())"),
         (f"def make(**counts): return Table(counts)\n{RECORD}", "self == make()"),
+        # These give the name `Counter` to something else.
+        (f"class Counter(dict): pass\n{RECORD}", "self == Table(Counter())"),
+        (f"class Old: Counter = dict\n{RECORD}", "self == Table(Old.Counter())"),
+        (f"def make(Counter=dict): return Table(Counter())\n{RECORD}", "self == make()"),
+        (f"from collections import UserDict as Counter\n{RECORD}", "self == Table(Counter())"),
         # These see no zero.
         (RECORD.replace("@dataclass", "@dataclass(eq=True)"), "self.counts[0] == {0: 1}[0]"),
         (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
