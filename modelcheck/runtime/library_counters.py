@@ -174,7 +174,6 @@ def _nodes_given_no_dict(node: ast.AST) -> Iterable[ast.AST]:
                 target, value=ast.Call(_, [], [ast.keyword("default_factory", maker), *_])
             )
             | ast.AnnAssign(target, value=ast.Call(maker))
-            | ast.Call(ast.Name() as target, [ast.Call(maker)], [])
         ) if _name_or_kind(maker) == "Counter":
             return [target]
         case (

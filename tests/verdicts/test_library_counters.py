@@ -72,7 +72,6 @@ MATCHING = f"""{RECORD}
         # These see no zero.
         (RECORD.replace("@dataclass", "@dataclass(eq=True)"), "self.counts[0] == {0: 1}[0]"),
         (RECORD, "self.counts[0] == {0: 1}[0], Table() is self"),
-        (RECORD, "self == Table(Counter())"),
         (PLAIN, "self == {}"),
         (RECORD, "'a'.replace('a', 'b')"),
         (PLAIN, "f'{self}' + '{}'.format(self)"),
@@ -121,3 +120,16 @@ def test_a_zero_is_kept_in_a_private_attribute(name: str) -> None:
     pool = type(name, (), {"__module__": "held"})()
     vars(pool)[f"_{name}__counts"] = Counter(a=0)
     assert LibraryCounters((), {"held": ast.parse(source)}).find([pool])
+
+
+def test_a_zero_is_kept_if_the_constructor_takes_the_counter(monkeypatch) -> None:
+    source = (
+        f"from collections import Counter\n{RECORD}\n"
+        "  counts: Counter[str]\n  def view(self): return self == Table(Counter())"
+    )
+    monkeypatch.setitem(sys.modules, "held", library := ModuleType("held"))
+    exec(source, vars(library))  # noqa: S102
+    table = library.Table(Counter(a=0))
+    # The library passes a `Counter`, but the spec may pass a dict.
+    assert library.Table(Counter()) == library.Table({}) != table
+    assert LibraryCounters((), {"held": ast.parse(source)}).find([table])
