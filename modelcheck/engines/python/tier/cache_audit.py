@@ -34,7 +34,8 @@ from typing import Final, TypeAlias
 
 from modelcheck.engines.python.tier import choices, errors
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.watching.library_versions import ORIGINAL, Version, WriteOnly
+from modelcheck.engines.python.tier.watching.library_statistics import WriteOnly
+from modelcheck.engines.python.tier.watching.library_versions import ORIGINAL, Version
 from modelcheck.engines.python.tier.watching.shallow_copies import StatisticRead
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span

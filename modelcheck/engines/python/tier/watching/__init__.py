@@ -9,5 +9,6 @@ below imports only those after it.
     object_watcher      how to watch each kind of object
     module_kinds        which modules are watched, and which may fill caches
     library_versions    accept a change in a library, and undo it later
+    library_statistics  recognise a library's counters and logs, and detect a read of one
     shallow_copies      compare objects with their copies, and undo a change
 """

@@ -4,8 +4,8 @@ A *run*, one execution of an action or a claim, may fill a library's cache or co
 *audit* (`cache_audit.py`) tests that this does not affect the spec, by repeating runs with other
 contents of the library's containers.  This module keeps those contents, which it calls *versions*.
 
-A *statistic* is a counter or a log that changes in every run.  It is reset after each, or else each
-run would make a version.  The audit replaces it by a `WriteOnly`, to show that nothing reads it.
+A *statistic* is a counter or a log that changes in every run, and so must not make versions.
+`library_statistics.py` recognises and resets those.  The audit *masks* them with a `WriteOnly`.
 
 For example, a library runs `calls += 1; memo[1] = 2`.  Container 0 is its module's namespace, of
 which only `calls` is shown, and container 1 is `memo`:
@@ -30,18 +30,11 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from types import MappingProxyType
-from typing import Final, NamedTuple, NoReturn, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
-from modelcheck.engines.python.tier.watching.shallow_copies import (
-    ShallowCopies,
-    StatisticRead,
-    are_equal,
-)
-from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import (
-    PyObject,
-)
+from modelcheck.engines.python.tier.watching.library_statistics import Statistics, WriteOnly
+from modelcheck.engines.python.tier.watching.shallow_copies import Mark, ShallowCopies, are_equal
+from modelcheck.runtime.structure import PyObject
 
 Version: TypeAlias = dict[int, PyObject]
 """A copy of each container that has been changed, by its index.  It is never mutated."""
@@ -50,46 +43,6 @@ ORIGINAL: Final[Version] = {}
 
 _MAX_VERSIONS: Final = 16
 """How many of the first versions, and of the latest, are kept for the audit."""
-
-_NUMBERS: Final = frozenset({int, float})
-
-
-class WriteOnly:
-    """Stands for any value of a counter or a log.  It can be added to, and counts other uses."""
-
-    def __init__(self) -> None:
-        self.reads = 0
-
-    def _add(self, _: object) -> WriteOnly:
-        return self
-
-    def _append(self, _: object) -> None:
-        pass
-
-    def _read(self, *_: object) -> NoReturn:
-        self.reads += 1  # The reader may catch the exception.
-        raise StatisticRead(self)
-
-    def __getattribute__(self, name: str) -> PyObject:
-        if name not in {"reads", "append", "extend"}:  # `isinstance` asks for `__class__`.
-            WriteOnly._read(self)
-        return object.__getattribute__(self, name)
-
-    # `count += 1` and `log.append(x)` are allowed.  Python looks up operators on the class, past
-    # `__getattribute__`, so each way of reading has to be listed.
-    __add__ = __radd__ = __sub__ = _add
-    append = extend = _append
-    __eq__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = __index__ = __repr__ = _read
-    __len__ = __getitem__ = __format__ = __neg__ = __abs__ = __round__ = _read
-    __mod__ = __mul__ = __truediv__ = __floordiv__ = __and__ = __rshift__ = __pow__ = _read
-    __rmod__ = __rmul__ = __rtruediv__ = __rfloordiv__ = __rsub__ = __rpow__ = _read
-
-
-class _Variable(NamedTuple):
-    """An entry of a watched dict."""
-
-    container: int
-    key: PyObject
 
 
 class Change(NamedTuple):
@@ -103,8 +56,8 @@ class Change(NamedTuple):
 class VersionedCopies(ShallowCopies):
     """The group for libraries, whose changes can be accepted, and undone again later.
 
-    The base class has three lists with an entry for each container: `_live` has the container,
-    `_copies` its contents in the current version, and `_sources` its owner and its name.  A *probe*
+    The base class has three lists with an entry for each container: `live` has the container,
+    `copies` its contents in the current version, and `sources` its owner and its name.  A *probe*
     is a function that watches what `==` would miss, such as the order of a dict.
 
     Each run is followed by `accept_changes`, and by `rewind_if_audited` if that reports nothing.
@@ -115,18 +68,15 @@ class VersionedCopies(ShallowCopies):
         super().__init__()
         self._originals: Version = {}
         """The first copy of each container that differs between versions, or holds a statistic."""
-        self._statistics: set[_Variable] = set()
-        """The variables that hold a counter or a log."""
-        self._logs: set[int] = set()
-        """The indexes of the lists and deques that are logs."""
+        self._statistics = Statistics(self)
         self._audited_version: Version | None = None
         """The version that is restored after each run, during an audit."""
         self.first_versions: list[Version] = []
         """The first distinct versions."""
         self._untested: deque[Version] = deque(maxlen=_MAX_VERSIONS)
         """The latest versions, until `take_new_versions` hands them out."""
-        self._before_imports: tuple[int, int] | None = None
-        """The numbers of containers and of probes before the current run's first import, if any."""
+        self._before_imports: Mark | None = None
+        """The size of the group before the current run's first import, if it has made one."""
 
     def accept_changes(self) -> Change | None:
         """Make a version of what a run has changed, and return the change if it must be examined.
@@ -135,7 +85,7 @@ class VersionedCopies(ShallowCopies):
         That is how the audit tells the two apart.
         """
         self._before_imports = None
-        self._reset_statistics()
+        self._statistics.reset()
         name = self.changed()
         if not name:
             return None
@@ -157,31 +107,28 @@ class VersionedCopies(ShallowCopies):
             return None
         added: list[tuple[PyObject, str]] = []
         for index in sorted(changed):
-            self._originals.setdefault(index, self._copies[index])
+            self._originals.setdefault(index, self.copies[index])
             added += self.copy_again(index)
         self._refresh_probes()
         return added
 
     @contextmanager
     def initialising(self, on_new_item: Callable[[PyObject, str], None]) -> Generator[None]:
-        """Let the block, an import, complete the originals of what the same run has imported.
+        """Wrap an import, whose changes to modules that this run has imported count as original.
 
         In `import a.b`, the package `a` is copied before `b` registers itself there.  That is no
         change, unless an earlier run has seen `a`, or this run has already changed it.  The two
-        sides are `test_the_imports_of_one_run_may_initialise_each_other` and
+        tests are `test_the_imports_of_one_run_may_initialise_each_other` and
         `test_a_change_by_the_run_that_first_imports_a_library_is_seen`.
         """
         if self._before_imports is None:  # The lists only grow, so all that follows is this run's.
-            self._before_imports = len(self._live), len(self._probes)
-        first, first_probe = self._before_imports
-        is_unchanged = are_equal(
-            (self._live[first:], self._current_probes(first_probe)),
-            (self._copies[first:], self._probes[first_probe:]),
-        )
+            self._before_imports = self._mark()
+        mark = self._before_imports
+        was_unchanged = self._is_unchanged_after(mark)
         yield
-        if is_unchanged:
-            self._probes[first_probe:] = self._current_probes(first_probe)
-            for index in range(first, len(self._live)):
+        if was_unchanged:
+            self._refresh_probes(mark.probes)
+            for index in range(mark.containers, len(self.live)):
                 for item, name in self.copy_again(index):
                     on_new_item(item, name)
 
@@ -191,7 +138,7 @@ class VersionedCopies(ShallowCopies):
         `runs.py` calls this before it computes initial states, because the spec's file may have
         been executed again since the copies were taken.  Other versions stay as they are.
         """
-        self._copies = [live.copy() for live in self._live]
+        self.copies = [live.copy() for live in self.live]
         self._refresh_probes()
 
     def add_statistics(self, before: Version, holders: Callable[[PyObject], set[int]]) -> bool:
@@ -201,63 +148,27 @@ class VersionedCopies(ShallowCopies):
         have been committed.  After `False`, some may stay recorded, and the spec must be rejected.
         """
         for index, now in self.version().items():
-            old, live = before.get(index, self._originals[index]), self._live[index]
+            old = before.get(index, self._originals[index])
             if are_equal(old, now):
                 continue
-            if is_a(now, dict) and old.keys() == now.keys():  # perhaps counters
-                variables = _changed_variables(index, old, now)
-                if any(type(now[variable.key]) not in _NUMBERS for variable in variables):
-                    return False
-            elif type(now) in {list, deque}:  # perhaps a log
-                variables = self._variables_of(live)
-                # A closure, say, could read the log without going through a variable.
-                if not (variables and holders(live) <= self._owner_ids(variables)):
-                    return False
-                self._logs.add(index)
-            else:
+            variables = self._statistics.add(index, old, now, holders)
+            if variables is None:
                 return False
-            self._statistics |= variables
             # Masking changes the dicts of these variables, so `install` must restore them too.
-            dicts = {container: self._copies[container] for container, _ in variables}
+            dicts = {container: self.copies[container] for container, _ in variables}
             self._originals = dicts | self._originals
         return True
-
-    def _owner_ids(self, variables: set[_Variable]) -> set[int]:
-        return {id(self._sources[variable.container].owner) for variable in variables}
-
-    def _variables_of(self, obj: PyObject) -> set[_Variable]:
-        """Return the watched variables that hold an object."""
-        return {
-            _Variable(index, key)
-            for index, copy in enumerate(self._copies)
-            if is_a(copy, dict)
-            for key in copy
-            if copy[key] is obj
-        }
-
-    def _reset_statistics(self) -> None:
-        """Undo what a run has added to counters and logs."""
-        for index, key in self._statistics:
-            live, copy = self._live[index], self._copies[index]
-            if key in copy and type(live.get(key)) in _NUMBERS:
-                if is_a(live, MappingProxyType):
-                    setattr(self._sources[index].owner, key, copy[key])
-                else:
-                    live[key] = copy[key]
-        for index in self._logs:
-            self._live[index].clear()
-            self._live[index].extend(self._copies[index])
 
     def with_statistics_masked(self, version: Version, mask: WriteOnly) -> Version:
         """Return a version with `mask` in the place of every counter and log."""
         version = self._originals | version
-        for index, key in self._statistics:
+        for index, key in self._statistics.variables:
             version[index] = {**version[index], key: mask}
         return version
 
     def version(self) -> Version:
         """Return the version that was last committed or installed."""
-        return {index: self._copies[index] for index in self._originals}
+        return {index: self.copies[index] for index in self._originals}
 
     def _queue_version(self) -> None:
         """Queue the current version for the audit, unless it is a known one."""
@@ -275,7 +186,7 @@ class VersionedCopies(ShallowCopies):
     def install(self, version: Version) -> None:
         """Give the containers the contents that they have in a version."""
         for index, original in self._originals.items():
-            self._copies[index] = version.get(index, original)
+            self.copies[index] = version.get(index, original)
         self._write_back(self._originals)
 
     def undo_accepted_changes(self) -> None:
@@ -319,11 +230,6 @@ class VersionedCopies(ShallowCopies):
         versions = [*self._untested]
         self._untested.clear()
         return versions
-
-
-def _changed_variables(container: int, old: PyObject, now: PyObject) -> set[_Variable]:
-    # Within lists, identical objects are equal without a call of their `==`.
-    return {_Variable(container, key) for key in now if not are_equal([old[key]], [now[key]])}
 
 
 def _is_same_version(first: Version, second: Version) -> bool:

@@ -55,7 +55,7 @@ _MISSING: Final = object()
 
 
 class StatisticRead(Exception):  # no error by itself
-    """Code has used the value of a `WriteOnly` (`library_versions.py`), which is the argument."""
+    """Code has used the value of a `WriteOnly` (`library_statistics.py`), its argument."""
 
 
 class _Source(NamedTuple):
@@ -69,26 +69,41 @@ class _Source(NamedTuple):
     """Whether the keys are variables, which are reported by their own names."""
 
 
+class _Probe:
+    """A function that observes what `==` would miss, and the result that it must keep giving."""
+
+    def __init__(self, name: str, observe: Callable[[], object], container: int | None) -> None:
+        self.name, self.observe = name, observe
+        self.expected = _result(observe)
+        self.container = container
+        """The index of the container that it observes.  Restoring that container undoes a change.
+
+        It is `None` for any other object, such as a lock, whose changes cannot be undone.
+        """
+
+
+class Mark(NamedTuple):
+    """The size of a group at some time, and so the first indexes of what was added later."""
+
+    containers: int
+    probes: int
+
+
 class ShallowCopies:
     """A group of watched objects.  A container is identified by its index in three parallel lists.
 
-    They are separate so that `changed` can compare `_live` with `_copies` by a single `==`.
+    They are separate so that `changed` can compare `live` with `copies` by a single `==`.  They
+    only grow, so an index stays valid.  Only this class and its subclass may assign to them.
     """
 
     def __init__(self) -> None:
-        self._sources: list[_Source] = []
-        self._live: list[PyObject] = []
-        self._copies: list[PyObject] = []
-        """What each of the `_live` containers must equal between runs."""
-        self._probes: list[tuple[str, Callable[[], object], object]] = []
-        """The name, the function and the earlier result of each probe."""
+        self.sources: list[_Source] = []
+        self.live: list[PyObject] = []
+        self.copies: list[PyObject] = []
+        """What each of the `live` containers must equal between runs."""
+        self._probes: list[_Probe] = []
         self._locks: list[PyObject] = []
         """The watched locks that are not reentrant.  One left locked would block the next run."""
-        self._probed: dict[int, int] = {}
-        """The index of the container that a probe looks at, by the index of the probe.
-
-        Only the changes that these probes show can be undone, by restoring the container.
-        """
         self._ordered: set[int] = set()
         """The indexes of the dicts whose order is probed."""
         self.is_empty = True
@@ -100,39 +115,40 @@ class ShallowCopies:
         For a namespace, `name` is the prefix of its variables: empty, or ending in a dot.
         """
         is_namespace = not name or name.endswith(".")
-        self._copies.append(live.copy())  # first, since that of a subclass may raise
-        self._sources.append(_Source(owner, name, is_namespace))
-        self._live.append(live)
+        self.copies.append(live.copy())  # first, since that of a subclass may raise
+        self.sources.append(_Source(owner, name, is_namespace))
+        self.live.append(live)
         self.is_empty = False
-        self._probe_order(len(self._live) - 1)
-        first_probe = len(self._probes)
-        # An item with its own `__eq__` could be replaced unnoticed, so its identity is probed.
+        index = len(self.live) - 1
+        self._probe_order(index)
+        self._probe_identities(index)
+
+    def _probe_identities(self, index: int) -> None:
+        """Watch the identity of items with their own `__eq__`, which may hide a replacement."""
+        live, (_, name, is_namespace) = self.live[index], self.sources[index]
         if is_namespace:
             for key in live:
                 if _has_own_eq(live[key]) and not is_special(key):
-                    self.probe(name + key, lambda key=key: id(live.get(key)))
+                    self.probe(name + key, lambda key=key: id(live.get(key)), container=index)
         else:
             items = items_of(live)  # a live view, not a copy
             if any(map(_has_own_eq, items)):
                 collect = set if is_a(live, set) else list
-                self.probe(name, lambda: collect(map(id, items)))
-        new_probes = range(first_probe, len(self._probes))
-        self._probed |= dict.fromkeys(new_probes, len(self._live) - 1)
+                self.probe(name, lambda: collect(map(id, items)), container=index)
 
     def _probe_order(self, index: int) -> None:
         """Watch the order of a dict, which `==` ignores, once it has several entries."""
-        live, (owner, name, is_namespace) = self._live[index], self._sources[index]
+        live, (owner, name, is_namespace) = self.live[index], self.sources[index]
         if is_namespace or live is not owner or index in self._ordered:
             return
         has_one_order = type(live) in (dict, defaultdict) and len(live) <= 1
         if is_a(live, (dict, MappingProxyType)) and not has_one_order:
             self._ordered.add(index)
-            self._probed[len(self._probes)] = index
-            self.probe(name, partial(list, live))
+            self.probe(name, partial(list, live), container=index)
 
-    def probe(self, name: str, observe: Callable[[], object]) -> None:
-        """Watch the result of a function."""
-        self._probes.append((name, observe, _result(observe)))
+    def probe(self, name: str, observe: Callable[[], object], container: int | None = None) -> None:
+        """Watch the result of a function, which may observe the container with the given index."""
+        self._probes.append(_Probe(name, observe, container))
 
     def probe_opaque(self, obj: PyObject, name: str) -> bool:
         """Watch an object of a class that is implemented in C; return whether that is possible."""
@@ -154,62 +170,60 @@ class ShallowCopies:
         elif class_of(obj).__module__ == "itertools":
             return False  # Only some versions of Python pickle the iterators of `itertools`.
         self.probe(name, observe)
-        _, _, result = self._probes[-1]
-        return result is not _FAILED
+        return self._probes[-1].expected is not _FAILED
 
     def changed(self) -> str | None:
         """Return the name of something that differs from its copy, if anything does.
 
         A container with only harmless changes (`_harmful_change`) gets a new copy instead.
         """
-        if not are_equal(self._live, self._copies) and (name := self._changed_container()):
+        if not are_equal(self.live, self.copies) and (name := self._changed_container()):
             return name
-        for name, observe, before in self._probes:  # `_changed_probes`, inlined for speed
-            if _result(observe) != before:
-                return name
+        for probe in self._probes:  # `_changed_probes`, inlined for speed
+            if _result(probe.observe) != probe.expected:
+                return probe.name
         return None
 
     def irreversible_change(self) -> str | None:
         """Return the name of something that has changed, and that `restore` could not undo."""
-        return next((name for name, index in self._changed_probes() if index is None), None)
+        return next(
+            (probe.name for probe in self._changed_probes() if probe.container is None), None
+        )
 
     def changed_indexes(self) -> set[int] | None:
         """Return the containers that have changed, or `None` if some change cannot be undone."""
         changed = {
-            index
-            for index, live in enumerate(self._live)
-            if not are_equal(live, self._copies[index])
+            index for index, live in enumerate(self.live) if not are_equal(live, self.copies[index])
         }
-        for _, container in self._changed_probes():
-            if container is None:
+        for probe in self._changed_probes():
+            if probe.container is None:
                 return None
-            changed.add(container)
+            changed.add(probe.container)
         return changed
 
-    def _changed_probes(self) -> Iterator[tuple[str, int | None]]:
-        """Yield the name of each probe with a new result, and the index of its container if any."""
-        for position, (name, observe, before) in enumerate(self._probes):
-            if _result(observe) != before:
-                yield name, self._probed.get(position)
+    def _changed_probes(self) -> Iterator[_Probe]:
+        for probe in self._probes:
+            if _result(probe.observe) != probe.expected:
+                yield probe
 
     def _changed_container(self) -> str | None:
         """Return the name of a container or variable that has changed, unless that is harmless."""
-        for index, (live, copy) in enumerate(zip(self._live, self._copies, strict=True)):
+        for index, (live, copy) in enumerate(zip(self.live, self.copies, strict=True)):
             if not are_equal(live, copy):
-                if name := _harmful_change(self._sources[index], live, copy):
+                if name := _harmful_change(self.sources[index], live, copy):
                     return name
-                self._copies[index] = live.copy()  # so that the quick comparison passes again
+                self.copies[index] = live.copy()  # so that the quick comparison passes again
         return None
 
     def restore(self) -> bool:
         """Undo the changes as far as possible; return whether code can run again, unblocked."""
-        self._write_back(range(len(self._live)))
+        self._write_back(range(len(self.live)))
         return not any(lock.locked() for lock in self._locks)
 
     def _write_back(self, indexes: Iterable[int]) -> None:
         """Give these containers the contents of their copies, in place."""
         for index in indexes:
-            owner, live, copy = self._sources[index].owner, self._live[index], self._copies[index]
+            owner, live, copy = self.sources[index].owner, self.live[index], self.copies[index]
             if is_a(live, MappingProxyType):  # the attributes of a class
                 for key in live.keys() - copy.keys():
                     delattr(owner, key)
@@ -226,9 +240,9 @@ class ShallowCopies:
 
     def copy_again(self, index: int) -> list[tuple[PyObject, str]]:
         """Replace the copy of a container, and return the items that it has gained."""
-        live, (_, name, is_namespace) = self._live[index], self._sources[index]
-        known = {*map(id, items_of(self._copies[index]))}
-        self._copies[index] = live.copy()
+        live, (_, name, is_namespace) = self.live[index], self.sources[index]
+        known = {*map(id, items_of(self.copies[index]))}
+        self.copies[index] = live.copy()
         self._probe_order(index)
         if is_namespace:
             named = [(live[key], name + key) for key in live if not is_special(key)]
@@ -236,13 +250,21 @@ class ShallowCopies:
             named = [(item, f"{name}[...]") for item in items_of(live)]
         return [(item, path) for item, path in named if id(item) not in known]
 
-    def _refresh_probes(self) -> None:
-        """Take the present result of each probe as its reference, since not all can be undone."""
-        self._probes = self._current_probes(0)
+    def _refresh_probes(self, first: int = 0) -> None:
+        """Make each probe from `first` on expect its present result, as not all can be undone."""
+        for probe in self._probes[first:]:
+            probe.expected = _result(probe.observe)
 
-    def _current_probes(self, first: int) -> list[tuple[str, Callable[[], object], object]]:
-        """Return the probes from a position onwards, each with the result that it gives now."""
-        return [(name, observe, _result(observe)) for name, observe, _ in self._probes[first:]]
+    def _mark(self) -> Mark:
+        return Mark(containers=len(self.live), probes=len(self._probes))
+
+    def _is_unchanged_after(self, mark: Mark) -> bool:
+        """Return whether the containers and probes that were added after `mark` show no change."""
+        probes = self._probes[mark.probes :]
+        return are_equal(
+            (self.live[mark.containers :], [_result(probe.observe) for probe in probes]),
+            (self.copies[mark.containers :], [probe.expected for probe in probes]),
+        )
 
 
 def _harmful_change(source: _Source, live: PyObject, copy: PyObject) -> str | None:
