@@ -14,7 +14,7 @@ from support.python_tier import PRELUDE, depths, spec_with
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.tier.graph import copier
+from modelcheck.engines.python.tier.graph import state_checks
 from modelcheck.engines.python.tier.graph.codec import GraphCodec, ShortCuts
 from modelcheck.engines.python.tier.graph.numbering import Numbering
 from modelcheck.engines.python.transition_system import TransitionSystem
@@ -314,7 +314,7 @@ def test_the_owner_of_a_method_is_named_as_in_python() -> None:
 def test_a_refusal_names_the_place(
     init: str, step: str, message: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(copier, "MAX_OBJECTS", 200)
+    monkeypatch.setattr(state_checks, "MAX_OBJECTS", 200)
     with pytest.raises(SpecError) as raised:
         check(spec_with(f"self.x = {init}", step))
     assert message in raised.value.diagnostics[0].message

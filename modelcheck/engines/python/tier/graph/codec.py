@@ -8,7 +8,7 @@ for each run.
 The first of these kinds that fits decides:
 
     kind        examples                            its node stands for
-    opaque      a logger, `sys.stdout`              the first object with its `constant_key`
+    opaque      a logger, `sys.stdout`              the first object with its `opaque_key`
     leaf        1, "a", a class, a global function  any equal object
     constant    `NOBODY`, which a module holds      that very object
     value       `frozenset({1})`, `(1, NOBODY)`     any object with the same class and children
@@ -40,11 +40,8 @@ from typing import Final
 
 from modelcheck.engines.python.tier.frames import CapturedLocal
 from modelcheck.engines.python.tier.graph.constants import Constants
-from modelcheck.engines.python.tier.graph.natives import (
-    WEAK_REFERENCES,
-    constant_key,
-    decompose_native,
-)
+from modelcheck.engines.python.tier.graph.natives import WEAK_REFERENCES, decompose_native
+from modelcheck.engines.python.tier.graph.opaque import opaque_key
 from modelcheck.engines.python.tier.graph.tables import Row, Table
 from modelcheck.engines.python.tier.heap import EVERY_ORDER, NO_ORDER, Heap, Node
 from modelcheck.lang import Component, Spec
@@ -121,7 +118,7 @@ class GraphCodec:
         self.member_order = MemberOrder(heap.control.positions)
         self.short_cuts = ShortCuts()
         self._opaque_nodes: dict[object, Node] = {}
-        """The node for each result of `constant_key`."""
+        """The node for each result of `opaque_key`."""
         self.has_weak_references = False
         """Whether `decompose` has ever met one.  Until then, callers need not look for them."""
 
@@ -157,7 +154,7 @@ class GraphCodec:
     def _classify(self, obj: PyObject, depth: int) -> Node | None:
         """Try the kinds in the order of the module's table.  No node is 0."""
         self._constants.discover(type(obj))
-        if key := constant_key(obj):  # Only an opaque object has one.
+        if key := opaque_key(obj):
             if key not in self._opaque_nodes:
                 text, _ = key
                 self._opaque_nodes[key] = self._heap.pin(obj, text)

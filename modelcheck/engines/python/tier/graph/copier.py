@@ -12,8 +12,9 @@ The next lists the *roots*, which are usually the fields.  With `self.a = self.b
 `GraphCopier` adds the owners, the names of the fields, and the checks.
 
 The invariant is that a step behaves on a copy as it would on the original objects.  Where it would
-not, `flatten` or `check_new_state` raises `Unfreezable`, as with "`self.a[0]` is a lock that is
-still held when the step ends".
+not, `flatten` raises `Unfreezable`, as with "`self.a[0]` is a lock that is still held when the step
+ends".  It makes the checks that need the live objects.  Those that need only the table are made
+once for each distinct state, in `state_checks.py`.
 
 The tests are in `tests/verdicts/test_object_graphs.py`.  For a new refusal, add a case to
 `test_a_refusal_names_the_place`.
@@ -28,7 +29,6 @@ from typing import Final
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.addresses import refuse_stored_address
-from modelcheck.engines.python.tier.graph import queries
 from modelcheck.engines.python.tier.graph.codec import GraphCodec
 from modelcheck.engines.python.tier.graph.constants import Constants
 from modelcheck.engines.python.tier.graph.natives import LOCKS
@@ -42,12 +42,9 @@ from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 
-MAX_OBJECTS: Final = 100_000
-"""The most objects in one state.  Each run copies them all."""
-MAX_DEPTH: Final = 100
-"""The longest that the shortest path to an object may be.  Reports recurse along it."""
-
-_REPLAY_INPUTS: Final = "keep the object's inputs in a field, and build it from them in each step"
+REPLAY_INPUTS_HINT: Final = (
+    "keep the object's inputs in a field, and build it from them in each step"
+)
 
 
 class GraphCopier:
@@ -162,14 +159,14 @@ class GraphCopier:
             return errors.Unfreezable(problem, hint)
         if isinstance(error, SharedNamespace):
             problem = f"`{place}` shares its `__dict__`, which a copy would not"
-            return errors.Unfreezable(problem, _REPLAY_INPUTS)
+            return errors.Unfreezable(problem, REPLAY_INPUTS_HINT)
         usual = errors.refusal(error, f"`{place}`")
         has_specific_cause = type(error) is not UnsupportedObject  # such as `MutatedKey`
         if place in self.field_names or has_specific_cause or is_a(culprit, (Spec, Component)):
             return usual
         # The usual hint is to store something else, but a library may have stored this object.
         problem = usual.args[0]
-        hint = f"replace it from the spec with plain data or a stand-in; or {_REPLAY_INPUTS}"
+        hint = f"replace it from the spec with plain data or a stand-in; or {REPLAY_INPUTS_HINT}"
         return errors.Unfreezable(problem, hint)
 
     def _check_addresses(self, roots: list[PyObject], names: Sequence[str]) -> None:
@@ -178,42 +175,3 @@ class GraphCopier:
         self._heap.has_new_address = False
         never_copied = self._heap.by_id
         refuse_stored_address(zip(roots, names, strict=True), never_copied)
-
-    def check_new_state(self, table: Table) -> None:
-        """Make the checks that each distinct state needs only once.  Raises: `Unfreezable`."""
-        self._check_limits(table)
-        self._check_hashes(table)
-        if self.codec.has_weak_references:
-            self._check_weak_references(table)
-
-    def _check_weak_references(self, table: Table) -> None:
-        """Check that the state keeps every referent alive.  Raises: `Unfreezable`."""
-        contents_of_values = self._heap.parts
-        number = queries.weakly_held(table, self.owner_count, contents_of_values)
-        if number is not None:
-            place = self.places(table).names[number]
-            problem = f"`{place}` is a weak reference to an object that may die at any time"
-            hint = "keep that object in a field too; a frozen dataclass also needs `eq=False`"
-            raise errors.Unfreezable(problem, hint)
-
-    def _check_limits(self, table: Table) -> None:
-        """Check that a new table is neither too large nor too deep.  Raises: `Unfreezable`."""
-        hint = "bound what the steps add with `require(...)`, or build a smaller object"
-        if len(table) > MAX_OBJECTS:
-            problem = f"the state has more than {MAX_OBJECTS:,} objects"
-            raise errors.Unfreezable(problem, hint)
-        if len(table) <= MAX_DEPTH:  # No path is longer than the table.
-            return
-        root = queries.too_deep_root(table, self.owner_count, MAX_DEPTH)
-        if root is not None:
-            problem = f"`{self.field_names[root]}` is nested too deeply: over {MAX_DEPTH} levels"
-            raise errors.Unfreezable(problem, hint)
-
-    def _check_hashes(self, table: Table) -> None:
-        """Build and discard a copy, to see that its keys can be hashed.  Raises: `Unfreezable`."""
-        if any(row.is_hashed for row in table):
-            try:
-                self.build(table, self.owners(self._heap.root))
-            except Exception:  # noqa: BLE001  # A `__hash__` is the user's code.
-                problem = "the state has a key whose hash differs in a copy"
-                raise errors.Unfreezable(problem, _REPLAY_INPUTS) from None

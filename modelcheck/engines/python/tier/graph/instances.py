@@ -41,6 +41,7 @@ from modelcheck.engines.python.tier.graph.copier import GraphCopier
 from modelcheck.engines.python.tier.graph.labels import OptionLabels
 from modelcheck.engines.python.tier.graph.numbering import Numbering
 from modelcheck.engines.python.tier.graph.places import Places
+from modelcheck.engines.python.tier.graph.state_checks import StateChecker
 from modelcheck.engines.python.tier.graph.tables import Table
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, zero_keys
@@ -87,6 +88,7 @@ class GraphInstances(PythonTierInstances):
             self.heap, self.globals, self._layouts, self._slots, self.processes
         )
         self._codec = self._copier.codec
+        self._checker = StateChecker(self.heap, self._copier)
         self._labels = OptionLabels(self.heap, self._copier)
         self._tables: list[Table] = [()]
         """The tables by number, starting with that of `_NO_TABLE`."""
@@ -184,7 +186,7 @@ class GraphInstances(PythonTierInstances):
         table = self._normalise_and_flatten(instance)
         number = self._numbers.get(table)
         if number is None:
-            self._copier.check_new_state(table)
+            self._checker.check(table)
             number = self._numbers[table] = len(self._tables)
             self._tables.append(table)
         return [number] * self.size

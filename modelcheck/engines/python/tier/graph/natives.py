@@ -2,7 +2,8 @@
 
 Their state is not in attributes, and `__reduce__` may lose some of it.  So each class is listed,
 with a function that reads all its contents and one that makes a new object from them.  The
-containers, functions and exceptions that trees may hold too are in `runtime/structure.py`.
+containers, functions and exceptions that trees may hold too are in `runtime/structure.py`.  The
+objects that need no copy, such as loggers, are in `opaque.py`.
 
 For example, `numbering.py` meets `itertools.count(5, 2)`.  `decompose_native` finds `count` in
 `_NATIVES`, and returns the children 5 and 2.  For each later step, `tables.py` calls
@@ -24,39 +25,28 @@ from __future__ import annotations
 
 import _random
 import gc
-import logging
-import sys
 import threading
 import types
 import weakref
 from array import array
 from ast import literal_eval
-from collections.abc import Callable, Hashable, Sequence
-from datetime import timezone
+from collections.abc import Callable, Sequence
 from functools import cache, partial
 from io import BytesIO, StringIO
 from itertools import count
 from operator import attrgetter, methodcaller
 from queue import SimpleQueue
-from struct import Struct
 from typing import Final, NamedTuple
-from zlib import crc32
 
-from modelcheck.lang.order import class_of, is_a, is_standard
+from modelcheck.engines.python.tier.graph.opaque import opaque_random_state
+from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.structure import PyObject, Shape, UnsupportedObject
 
 _LOCK: Final = type(threading.Lock())
 _RLOCK: Final = type(threading.RLock())
 LOCKS: Final = (_LOCK, _RLOCK)
 WEAK_REFERENCES: Final = (weakref.ref, *weakref.ProxyTypes)
-"""The first child of each is its referent, or `None` if dead.  `weakly_held` relies on that."""
-
-_VALUES: Final = (
-    *(types.CodeType, types.EllipsisType, types.NotImplementedType, types.GenericAlias),
-    *(types.UnionType, types.WrapperDescriptorType, types.MemberDescriptorType),
-    *(types.GetSetDescriptorType, timezone),
-)
-"""The immutable classes whose instances all states can share."""
+"""The first child of each is its referent, or `None` if dead.  `state_checks.py` uses that."""
 
 
 class Native(NamedTuple):
@@ -67,60 +57,6 @@ class Native(NamedTuple):
 
     contents: Callable[[PyObject], Sequence[PyObject]]
     make: Callable[..., PyObject]
-
-
-class _TwisterState(bytes):
-    """The 625 words of a `Random`.  Its own class lets `constant_key` show only a checksum."""
-
-
-def constant_key(obj: PyObject) -> tuple[str, Hashable] | None:
-    """Return a key for an object that never changes or only receives output, and otherwise `None`.
-
-    `codec.py` asks this before `decompose_native`.  An object with a key is not copied, and nothing
-    within it is part of the state, so a wrong case here can give a false `holds`.
-
-    The key starts with the text that traces show.  Of the objects with equal keys, all states use
-    the first that was met.
-    """
-    cls = class_of(obj)
-    if cls in (logging.Logger, logging.RootLogger, logging.getLoggerClass()):
-        return f"<logger {obj.name}>", cls
-    if cls is _TwisterState:
-        return f"<state {crc32(obj):08x}>", obj
-    if _is_standard_stream(obj) or (cls is logging.StreamHandler and _only_prints(obj)):
-        return "<output>", cls
-    if cls is Struct:
-        return f"Struct({obj.format!r})", cls
-    if cls in _VALUES or cls.__module__ in {"typing", "zoneinfo"}:
-        return (f"<code {obj.co_name}>" if cls is types.CodeType else repr(obj)), obj
-    return None
-
-
-def _is_standard_stream(obj: object) -> bool:
-    return id(obj) in (id(sys.stdout), id(sys.stderr))
-
-
-def _only_prints(handler: PyObject) -> bool:
-    """Return whether a `StreamHandler` sends its records out of the process, and can be shared.
-
-    Any other is copied, so that `StreamHandler(self.sink)` writes to the sink of its own state.
-    """
-    stream = handler.stream
-    has_plain_format = class_of(handler.formatter) in (types.NoneType, logging.Formatter)
-    if handler.filters or not has_plain_format or is_a(stream, StringIO):
-        return False
-    if _is_standard_stream(stream):
-        return True
-    # A file cannot be copied.  The `fileno` of a user's class does not show that it keeps nothing.
-    if not is_standard(class_of(stream)):
-        return False
-    try:
-        stream.fileno()
-    except (AttributeError, OSError):  # It is in memory.
-        return False
-    except ValueError:  # It is closed, and receives nothing.
-        pass
-    return True
 
 
 def decompose_native(obj: PyObject) -> tuple[Shape, list[PyObject]] | None:
@@ -282,8 +218,8 @@ def _count_arguments(counter: PyObject) -> list[PyObject]:
     return literal_eval(f"[{arguments}]")
 
 
-def _random_contents(generator: PyObject) -> list[_TwisterState]:
-    return [_TwisterState(array("I", _random.Random.getstate(generator)))]
+def _random_contents(generator: PyObject) -> list[bytes]:
+    return [opaque_random_state(array("I", _random.Random.getstate(generator)))]
 
 
 def _new_random(cls: PyObject, state: bytes) -> PyObject:

@@ -1,7 +1,7 @@
 """Pure searches in the table of an object graph (`tables.py`).
 
-They find what a copy would falsify, what a report could not show, and what is probably a mistake.
-None touches a live object.  `start` is always the number of the row that lists the roots; the rows
+They find shared objects, for the warning about an initial state and for the label of an option.
+Neither touches a live object.  `start` is the number of the row that lists the roots; the rows
 before it are the owners.
 
 Row `n` describes object `n`.  Among its `references`, `~m`, which is negative, stands for object
@@ -16,12 +16,10 @@ The tests are in `tests/verdicts/test_object_graphs.py`.
 
 from __future__ import annotations
 
-from collections.abc import Container
 from types import FunctionType
 from typing import Final, NamedTuple
 
-from modelcheck.engines.python.tier.graph.natives import WEAK_REFERENCES
-from modelcheck.engines.python.tier.graph.tables import Reference, Table, object_numbers
+from modelcheck.engines.python.tier.graph.tables import Table
 
 _COLLECTIONS: Final = (list, tuple, dict)
 
@@ -73,45 +71,3 @@ def is_tree(table: Table) -> bool:
     """
     objects = [child for row in table for child in row.children]
     return len({*objects}) == len(objects) and all(row.shape.base for row in table)
-
-
-def too_deep_root(table: Table, start: int, max_depth: int) -> int | None:
-    """Return the position of a root that leads to an object deeper than `max_depth`.
-
-    Depth is the length of the shortest path from any root, along which a report recurses.  A root
-    itself has depth 1.  Return `None` if no object is too deep.
-    """
-    # Breadth first: `level` maps each object at the current distance to the position of its root.
-    level = {root: table[start].references.index(~root) for root in table[start].children}
-    seen = {*level}
-    for _ in range(max_depth):
-        level = {
-            child: root
-            for parent, root in level.items()
-            for child in {*table[parent].children} - seen
-        }
-        seen.update(level)
-    return min(level.values(), default=None)
-
-
-def weakly_held(table: Table, start: int, values: Container[Reference]) -> int | None:
-    """Return the number of a weak reference whose referent the roots do not keep alive, if any.
-
-    `values` has the nodes of compound values, such as frozen dataclasses.  A weak reference to one
-    is always returned: the heap keeps such a value forever, while in CPython it could die.
-    """
-    strong = {*range(start + 1)}  # the objects that ordinary references reach
-    weak: dict[int, Reference] = {}  # the referent of each weak reference among them
-    pending = [start]
-    for number in pending:
-        references = table[number].references
-        if issubclass(table[number].shape.cls, WEAK_REFERENCES):
-            # The first child is the referent.  The others, such as a callback, are held strongly.
-            weak[number], references = references[0], references[1:]
-        new = {*object_numbers(references)} - strong
-        strong |= new
-        pending += sorted(new)
-    for number, referent in weak.items():
-        if referent in values or (referent < 0 and ~referent not in strong):
-            return number
-    return None
