@@ -86,11 +86,14 @@ def make_plan(heap: Heap, entries: Entries, node: Node) -> Plan | None:
 
 
 class AmbiguousOrder(Exception):
-    """A dict is shared by the two places in `args`, and only the second keeps its order.
+    """A dict is shared by two places, and only the second keeps its order.
 
     `PythonTierInstances._find_pattern` catches it.  It keeps the order in both places if the second
     is a saved local, and otherwise refuses the state.
     """
+
+    def __init__(self, first_place: Path, later_place: Path) -> None:
+        self.first_place, self.later_place = first_place, later_place
 
 
 def find_pattern(

@@ -48,6 +48,7 @@ from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER, Heap, Node
 from modelcheck.engines.python.tier.layouts import (
     Layout,
     Slot,
+    StateLayout,
     component_layout,
     copied_state,
     detached_copy,
@@ -95,15 +96,11 @@ class PythonTierInstances(InstanceFactory):
     """Whether a state is one object graph (`graph/instances.py`), and not a tree for each field."""
 
     def __init__(self, description: SpecDescription) -> None:
-        self._root = Layout(description.root, description)
-        self._layouts = [*self._root.descendants()]
-        slots = [slot for layout in self._layouts for slot in layout.slots.values()]
-        slots += [layout.order for layout in self._layouts if layout.order is not None]
-        self._slots = sorted(slots, key=lambda slot: slot.is_hidden)
+        state_layout = StateLayout(description)
+        self._root, self._layouts = state_layout.root, state_layout.owners
+        self._slots = state_layout.slots
         self._visible = [slot for slot in self._slots if not slot.is_hidden]
         self._bounded = [slot for slot in self._slots if slot.hint is not None]
-        for index, slot in enumerate(self._slots):
-            slot.index = index
         self.size = len(self._slots)
         self.heap = Heap(description, [layout.description.path for layout in self._layouts])
         self.heap.control.by_place = self._by_place
@@ -116,6 +113,7 @@ class PythonTierInstances(InstanceFactory):
         self._freeze_field: Callable[[PyObject, int], PyObject] = self.heap.freeze
         self._constant_ids = self.globals.constants.keys()
         self._is_eager = not EAGER_MODES.isdisjoint(description.observations.slow_modes)
+        slots = state_layout.slots_by_owner
         self.processes = {slot.index for slot in slots if slot.name in self.heap.frames.fields}
         """The indexes of the fields that hold the frames of processes."""
         self.tracks_references = bool(self.processes) and not PRESUMES_COPIES.get()
@@ -139,12 +137,8 @@ class PythonTierInstances(InstanceFactory):
         self._bounds = BoundsChecker(self._show, self.heap.by_id, set())
         self._node_bounds = NodeBounds(self.heap, self._bounds)
         self.has_mirrors = False
-        # Fields whose dicts keep their order come first, as the first place decides the order.
-        slots.sort(key=lambda slot: slot.mask == 0)
-        if self.tracks_references:  # so that each alias between two fields is listed as such
-            slots.sort(key=lambda slot: slot.index in self.processes)
-        holders = self.processes if self.tracks_references else ()
-        self._suffixes = suffixes.SuffixTable([slot.index for slot in slots], holders)
+        frame_fields = self.processes if self.tracks_references else ()
+        self._suffixes = suffixes.SuffixTable(slots, frame_fields)
         self.suffix_edits: tuple[tuple[int, Table], ...] = ()
         """The edit of the suffix by the last step to be frozen, if it has touched any sharing."""
         self._is_separable = memoised(partial(self._suffixes.is_separable, self.heap))
@@ -564,8 +558,7 @@ class PythonTierInstances(InstanceFactory):
             return aliasing.find_pattern(self.heap, self._plans, roots, self.globals.constants)
         except aliasing.AmbiguousOrder as error:
             self.restart_for_references()
-            _, later_place = error.args
-            if self.tracks_references and later_place[0] in self.processes:
+            if self.tracks_references and error.later_place[0] in self.processes:
                 # Only a saved local sees the order, so only this state has to keep it.
                 for slot, obj in fields:
                     if (node := self.heap.freeze(obj, EVERY_ORDER)) != nodes[slot.index]:
@@ -574,7 +567,8 @@ class PythonTierInstances(InstanceFactory):
                 self.writes[:] = [(index, nodes[index]) for index, _ in self.writes]
                 roots = [(slot.index, obj, nodes[slot.index], -1) for slot, obj in fields]
                 return aliasing.find_pattern(self.heap, self._plans, roots, self.globals.constants)
-            first, second = (self.describe_place(tuple(nodes), arg) for arg in error.args)
+            first = self.describe_place(tuple(nodes), error.first_place)
+            second = self.describe_place(tuple(nodes), error.later_place)
             problem = f"`{first}` and `{second}` share a dict whose order matters"
             raise Unfreezable(problem, "store a copy: `d.copy()`") from None
         finally:

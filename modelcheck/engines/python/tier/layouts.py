@@ -8,9 +8,10 @@ index 0, and the layout of `net` has the slot `net.queue` at index 1.
 Spec code runs on *proxies*: instances of two generated subclasses of each class.  An *eager* proxy
 has all its fields in `__dict__`.  A *lazy* one builds each from its state on the first read.
 
-`instances.py` creates the layouts, and then fills in `Slot.index`, `Layout.lazy` and
-`Layout.eager`.  Every attribute of a proxy must be a slot or a component, as any other would be
-lost after the step.  `tests/verdicts/test_python_tier.py` covers this module.
+`StateLayout` creates the layouts and numbers their slots.  `PythonTierInstances._make_classes` then
+adds the proxy classes, since a lazy proxy reads its fields through that object.  Every attribute of
+a proxy must be a slot or a component, as any other would be lost after the step.
+`tests/verdicts/test_python_tier.py` covers this module.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class Slot:
     path: tuple[str, ...] = ()
     """The components that lead to its owner."""
     index: int = 0
-    """Its position in a state.  The hidden slots come last."""
+    """Its position in a state, which `StateLayout` assigns."""
     within_bounds: set[Node] = dataclasses.field(default_factory=set[Node])
     """The nodes that are known to satisfy `hint`.  The two `instances.py` modules fill it."""
 
@@ -124,6 +125,22 @@ class Layout:
                 inner.forget_fields(value)
             else:
                 del obj.__dict__[name]
+
+
+class StateLayout:
+    """The layouts of a spec and all its components, with a position in the state for each slot."""
+
+    def __init__(self, spec: SpecDescription) -> None:
+        self.root = Layout(spec.root, spec)
+        self.owners = [*self.root.descendants()]
+        """The layouts of the spec and its components, in preorder."""
+        self.slots_by_owner = [slot for layout in self.owners for slot in layout.slots.values()]
+        """The attributes of one owner after another, followed by each `Layout.order`."""
+        self.slots_by_owner += [layout.order for layout in self.owners if layout.order is not None]
+        self.slots = sorted(self.slots_by_owner, key=lambda slot: slot.is_hidden)
+        """The slots by position.  Hidden ones come last, so a trace shows a prefix of the state."""
+        for index, slot in enumerate(self.slots):
+            slot.index = index
 
 
 def _may_be_inspected(cls: type, spec: SpecDescription) -> bool:

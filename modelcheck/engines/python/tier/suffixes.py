@@ -29,7 +29,8 @@ from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.tier.entries import Table, memoised
-from modelcheck.engines.python.tier.heap import Heap, Node
+from modelcheck.engines.python.tier.heap import NO_ORDER, Heap, Node
+from modelcheck.engines.python.tier.layouts import Slot
 from modelcheck.runtime.structure import Shape
 
 Path: TypeAlias = tuple[int, ...]
@@ -86,13 +87,14 @@ class Suffix:
 class SuffixTable(list[Suffix]):
     """The suffixes by their ids, with the tables by which the step cache tests and edits them.
 
-    `order` has the fields as `find_pattern` is given them: its caller sorts them by this list.
-    It ends with `frame_fields`, which hold the saved locals of processes, if a step may mutate an
-    object through such a local.  So no alias in another field has its target there.
+    `frame_fields` has the indexes of the fields that hold the saved locals of processes, if a step
+    may mutate an object through such a local.  Otherwise it is empty.
     """
 
-    def __init__(self, order: Sequence[int], frame_fields: Container[int]) -> None:
+    def __init__(self, slots: Sequence[Slot], frame_fields: Container[int]) -> None:
+        order = _visiting_order(slots, frame_fields)
         self.order = order
+        """The indexes of the fields, in the order in which `find_pattern` must be given them."""
         self._ids: dict[tuple[Pattern, InternedState | None], SuffixId] = {}
         self.intern(pattern=())  # This gets the id `NO_SHARING`.
         self._with_extra_order: set[tuple[int, Node]] = set()
@@ -179,6 +181,19 @@ class SuffixTable(list[Suffix]):
         # field are all kept or all new, so a stable sort by field is enough.
         aliases = sorted((*kept, *new), key=lambda alias: self.order.index(alias.place[0]))
         return self.intern(tuple(aliases))
+
+
+def _visiting_order(slots: Sequence[Slot], frame_fields: Container[int]) -> list[int]:
+    """Return the order of the fields that decides which place of a shared object is the target.
+
+    Saved locals come last, so that no alias in another field has its target there.  `read_probes`
+    can then drop their aliases without losing the sharing between two other fields.
+
+    Apart from that, the fields that keep the order of a dict come first.  A shared object is
+    rebuilt from the node at its target, so that node must have the order if any place needs it.
+    """
+    ordered = sorted(slots, key=lambda slot: (slot.index in frame_fields, slot.mask == NO_ORDER))
+    return [slot.index for slot in ordered]
 
 
 def has_tied_members(shape: Shape, nodes: Sequence[Node]) -> bool:
