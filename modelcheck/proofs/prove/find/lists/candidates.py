@@ -1,9 +1,9 @@
 """Turn guesses about lists into lemmas, each under the weakest premises that samples allow.
 
 `search` calls `ListLemmas.mine` once in each round.  `templates` supplies guessed conclusions, and
-tests that can be premises.  `scopes` says in which *rows* (sampled states, with values for the
-variables) each is true.  All guesses are tried under no premise, then under one, and so on.  A
-clause is kept if:
+`terms` the tests that can be premises.  `scopes` says in which *rows* (sampled states, with values
+for the variables) each is true.  All guesses are tried under no premise, then under one, and so on.
+A clause is kept if:
 
 1. it is *true*: its conclusion holds in every row that satisfies its premises;
 2. it is *nontrivial*: one of those rows also satisfies the guess's `witnesses`; and
@@ -44,15 +44,15 @@ from modelcheck.limits import Deadline
 from modelcheck.passes.simplify import conjunction
 from modelcheck.proofs.prove.find import clauses as cl
 from modelcheck.proofs.prove.find.clauses import Clause, Premise, loop, variables
-from modelcheck.proofs.prove.find.lists.scopes import POSITIONS, Scope, outermost_scope, values_of
-from modelcheck.proofs.prove.find.lists.templates import (
-    Guess,
-    Pattern,
-    Templates,
-    indexed_list,
-    keyword,
-    variable_relation,
+from modelcheck.proofs.prove.find.lists.scopes import (
+    ITEM_NAMES,
+    POSITIONS,
+    Scope,
+    keys_of_type,
+    outermost_scope,
 )
+from modelcheck.proofs.prove.find.lists.templates import Guess, Pattern, Templates, indexed_list
+from modelcheck.proofs.prove.find.lists.terms import ScopeTerms, last_identifier, variable_relation
 from modelcheck.proofs.strengthening.lemma_printer import ENUMERATE, quote
 from modelcheck.proofs.strengthening.process_queries import frames_by_label
 from modelcheck.proofs.strengthening.samples import BitSlice
@@ -141,7 +141,7 @@ class _LemmaPrinter:
     def lemma_for(self, guess: Guess, clause: Clause) -> InferredLemma:
         """Return the clause as a method, which keeps its name in later rounds."""
         if clause not in self._printed:
-            title = guess.pattern.title.format(*map(keyword, guess.terms))
+            title = guess.pattern.title.format(*map(last_identifier, guess.terms))
             summary = guess.pattern.summary.format(*map(self._quote, guess.terms))
             if tests := tuple(filter(is_expr, clause.premises)):
                 summary += f" if `{self._quote(conjunction(tests))}`"
@@ -162,7 +162,7 @@ def _printable_form(clause: Clause) -> Clause:
     first, body = clause.premises[0], Clause(clause.premises[1:], clause.conclusion)
     if items := indexed_list(first):
         index = ex.Local(variables(first)[0], ty.INT)
-        item = ex.Local(POSITIONS[index], element_type(items.type))
+        item = ex.Local(ITEM_NAMES[POSITIONS.index(index)], element_type(items.type))
 
         def name_item(node: Any) -> Any:  # noqa: ANN401  # keeps the kind of node
             return item if node == item_at(items, index) else replace_children(node, name_item)
@@ -199,8 +199,9 @@ class _Miner:
         self._loop_variables = frozenset(variables(*scope.loops))
         self._known_regions: dict[tuple[frozenset[str], int], list[_Region]] = {}
         """The cache of `_regions`."""
-        templates = Templates(scope, deadline)
-        self._tests = templates.tests
+        terms = ScopeTerms(scope)
+        templates = Templates(terms, deadline)
+        self._tests = terms.tests
         parameters = {*variables(*scope.parameters)}
 
         def parameter_count(guess: Guess) -> int:
@@ -272,8 +273,7 @@ class _SubsumptionIndex:
     def subsumes(self, candidate: _Candidate) -> bool:
         """Return whether a kept clause gives the candidate's conclusion in all of its rows."""
         given, conclusion = candidate.clause
-        # `unless` has the conclusions of other guesses that make this one needless.
-        sufficient = (conclusion, *candidate.guess.unless)
+        sufficient = (conclusion, *candidate.guess.subsumed_by)
         earlier = [premises for fact in sufficient for premises in self._premises.get(fact, ())]
         # Given `B implies C`, `A implies C` is subsumed if `A` implies `B` in the rows.  The
         # solver then needs `A implies B` as a lemma.  So a clause between two tests is dropped only
@@ -281,7 +281,7 @@ class _SubsumptionIndex:
         if candidate.relates_two_tests:
             earlier = [premises for premises in earlier if {*premises} <= {*given}]
         # Does an earlier clause apply in every row in which this one does?
-        return any(candidate.scope.is_true(candidate.rows, premises) for premises in earlier)
+        return any(candidate.scope.holds_in(candidate.rows, premises) for premises in earlier)
 
     def add(self, candidate: _Candidate) -> None:
         """Keep a candidate: record each fact that follows from it, with its premises.
@@ -308,7 +308,7 @@ class _SubsumptionIndex:
         used = [parameter for parameter in outer.parameters if parameter.name in names]
         choices: list[tuple[Expr, ...]] = []
         for scope in self._scopes_within(outer):
-            choices += product(*(values_of(parameter.type, scope.keys) for parameter in used))
+            choices += product(*(keys_of_type(parameter.type, scope.keys) for parameter in used))
         for keys in dict.fromkeys(choices):
             yield dict(zip(variables(*used), keys, strict=True))
 

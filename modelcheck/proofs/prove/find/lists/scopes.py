@@ -57,13 +57,15 @@ from modelcheck.source.frozen import frozen
 _PARAMETERS: Final = (("p", "q"), ("r", "s"), ("u", "v"))
 """Two variables for each type of key, to compare two nodes.  A fourth type gets none.
 
-Rows identify variables by name, so these must differ from the names in the next two constants.
+Rows identify variables by name, so these must differ from the names in the next three constants.
 """
-POSITIONS: Final = {ex.Local("i", ty.INT): "x", ex.Local("j", ty.INT): "y"}
-"""For each depth of loop, the variable for a position, and the name for an item or a member.
+POSITIONS: Final = (ex.Local("i", ty.INT), ex.Local("j", ty.INT))
+"""The index variable of a loop over a list, by depth.  Scopes are nested at most this deep."""
+ITEM_NAMES: Final = ("x", "y")
+"""The name of a loop's item, by depth.
 
-A loop over a list binds the position, and `candidates` names the item only when it prints the
-lemma.  Any other loop binds the member.  The number of entries limits the depth of scopes.
+A loop over a set, bag or dict binds this name.  A loop over a list binds only the position, and
+`candidates` names the item when it prints the lemma.
 """
 SPARE_POSITION: Final = ex.Local("k", ty.INT)
 """A variable that no scope binds, for use within a template."""
@@ -127,7 +129,7 @@ class Scope:
             rows &= self._samples.evaluate(condition, self._locals).get(True, 0)
         return rows
 
-    def is_true(self, rows: BitSlice, premises: Sequence[Premise]) -> bool:
+    def holds_in(self, rows: BitSlice, premises: Sequence[Premise]) -> bool:
         """Return whether premises, which may come from another scope, are true in all `rows`."""
         rest = [premise for premise in premises if premise not in self.loops]
         own = (*self.parameters, *self.bound)
@@ -135,24 +137,26 @@ class Scope:
         # A loop that this scope lacks cannot be evaluated in its rows, so it counts as false.
         return is_visible and all(is_expr(test) and not rows & ~self.where(test) for test in rest)
 
-    def is_innermost(self, *terms: Expr) -> bool:
+    def uses_innermost_variable(self, *terms: Expr) -> bool:
         """Return whether the terms use the variable of the innermost loop, or there is no loop."""
         return self.variable is None or self.variable.name in variables(*terms)
 
-    def is_new(self, *terms: Expr) -> bool:
-        """Return whether a clause about these terms would not repeat another one.
+    def is_canonical(self, *terms: Expr) -> bool:
+        """Return whether this scope should propose clauses about these terms.
 
-        It would if it belongs to an outer scope, or if it uses `q` before `p`, since it is then a
-        renaming.  The templates call this in their inner loops, so it also checks the deadline.
+        The answer is no if the same clauses arise elsewhere.  Terms that do not use the innermost
+        variable belong to an outer scope.  Terms that use `q` before `p` are a renaming of others.
+
+        Raises: `CancelledError`.  The templates rely on this to check the deadline in their loops.
         """
         self._samples.check_cancelled()
         order = variables(*self.loops, *terms)
-        is_canonical = all(
+        are_in_order = all(
             first in order[: order.index(second)]
             for first, second in _PARAMETERS
             if second in order
         )
-        return is_canonical and self.is_innermost(*terms)
+        return are_in_order and self.uses_innermost_variable(*terms)
 
     def guards(self, *terms: Expr) -> tuple[Expr, ...]:
         """Return the conditions, beyond `loops`, under which all the terms have values."""
@@ -196,19 +200,19 @@ class Scope:
         yield self
         if depth == len(POSITIONS):
             return
-        position, member_name = [*POSITIONS.items()][depth]
+        position, member_name = POSITIONS[depth], ITEM_NAMES[depth]
         # Only the outermost scope has no `bound`.  An inner loop ranges over a part of an item.
         for term in parts_of(self.bound or self.roots, self.parameters):
             used = [*free_variables(term)]
             repeats_variable = len(used) > len({*used})
             # `queue[p][q]` covers `queue[p][p]` and `queue[q][p]`.
-            if repeats_variable or not self.is_new(term):
+            if repeats_variable or not self.is_canonical(term):
                 continue
             match term.type:
                 case ty.ListType() if cl.is_sequence(term):
                     inner = self._enter(position, indexes(ex.Size(term)), item_at(term, position))
                 case ty.SetType(key) | ty.BagType(key) | ty.MapType(key):
-                    if values_of(key, self.parameters) and not isinstance(key, ty.UnionType):
+                    if keys_of_type(key, self.parameters) and not isinstance(key, ty.UnionType):
                         continue  # the parameters already range over these members
                     member = ex.Local(member_name, key)
                     values = [cl.lookup(term, member)] if isinstance(term.type, ty.MapType) else []
@@ -252,19 +256,19 @@ def parts_of(terms: Iterable[Expr], keys: Sequence[Expr] = ()) -> Iterator[Expr]
         for test, parts in cl.alternatives(term):
             inner += [test, *parts] if is_process else parts
         if isinstance(term.type, ty.MapType):
-            inner += (cl.lookup(term, key) for key in values_of(term.type.key, keys))
+            inner += (cl.lookup(term, key) for key in keys_of_type(term.type.key, keys))
         if not any(map(frames_by_label, nested_types(term.type))):
             yield term
         yield from parts_of(inner, keys)
 
 
-def values_of(type_: ty.Type, keys: Sequence[Expr]) -> list[Expr]:
+def keys_of_type(type_: ty.Type, keys: Sequence[Expr]) -> list[Expr]:
     """Return the `keys` of this type, or the records of this type that consist of them."""
     if isinstance(type_, ty.UnionType):
-        return [value for option in type_.options for value in values_of(option, keys)]
+        return [value for option in type_.options for value in keys_of_type(option, keys)]
     if not isinstance(type_, ty.RecordType):
         return [key for key in keys if key.type == type_]
-    choices = product(*(values_of(part, keys) for _, part in type_.fields))
+    choices = product(*(keys_of_type(part, keys) for _, part in type_.fields))
     return [ex.MakeRecord(parts, type_) for parts in choices]
 
 

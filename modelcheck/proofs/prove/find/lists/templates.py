@@ -1,4 +1,4 @@
-"""The templates for lemmas about lists: conclusions to guess, and tests to use as premises.
+"""The templates for the conclusions of lemmas about lists.
 
     copy[p] == log[: len(copy[p])]                          a prefix
     log[x.index - 1] == x.value, for x in net               a record names a position
@@ -11,8 +11,8 @@ bad template costs time or a proof, but cannot give a wrong verdict.
 
 A `Scope` is the inside of up to two loops.  Its *parameters*, such as `p`, range over the keys of
 dicts, and its *positions*, `i` and `j`, over the indexes of lists.  The *guards* of a term keep it
-from raising, as `p in copy` does for `copy[p]`.  Terms are *new* (`Scope.is_new`) unless an outer
-scope has them too, or they only rename others.  A template must test that, or it repeats lemmas.
+from raising, as `p in copy` does for `copy[p]`.  A template must skip the terms that fail
+`Scope.is_canonical`, or it repeats lemmas.  `terms.py` groups the terms by their types.
 
 For example, the terms `len(copy[p])` and `len(log)` give a `Guess` with the conclusions `<` and
 `<=`.  Its witness is `len(copy[p]) > 0`, since the comparison is trivial while the copy is empty.
@@ -44,22 +44,17 @@ from modelcheck.compiler.lowering.core.builders import arith, compare, indexes, 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import Node, children, rename, walk
-from modelcheck.ir.type_relations import element_type, nested_types, union_members
-from modelcheck.ir.values import Atom, written_name
+from modelcheck.ir.traversal import rename, walk
+from modelcheck.ir.type_relations import element_type, nested_types
 from modelcheck.limits import Deadline
-from modelcheck.passes.expr_properties import strip_narrowing
-from modelcheck.passes.simplify import negation
 from modelcheck.proofs.prove.find import clauses as cl
 from modelcheck.proofs.prove.find.clauses import Clause, Premise, equal, loop, plus, variables
 from modelcheck.proofs.prove.find.lists.scopes import (
     POSITIONS,
     SPARE_POSITION,
-    Scope,
     parts_of,
-    values_of,
 )
-from modelcheck.proofs.strengthening.vocabulary import variable_kind
+from modelcheck.proofs.prove.find.lists.terms import ScopeTerms, is_comparable, variable_relation
 
 _OFFSETS: Final = (0, -1, 1)
 """A spec may count from 0 or from 1, and a counter may name the last position or the next."""
@@ -103,96 +98,49 @@ class Guess(NamedTuple):
     """Some sample must satisfy these along with the premises, or else the lemma is trivial."""
     corollaries: Sequence[Expr] = ()
     """What follows from it.  These are never evaluated, only compared with later guesses."""
-    unless: Sequence[Expr] = ()
+    subsumed_by: Sequence[Expr] = ()
     """The conclusions or corollaries of other guesses that make this one redundant."""
 
 
-class Templates:
-    """The guesses and tests of one scope.  Its methods raise `CancelledError`."""
+class _Index(NamedTuple):
+    """A possible index into a list, such as `sent + i`, and the number that it is derived from."""
 
-    def __init__(self, scope: Scope, deadline: Deadline) -> None:
-        """Group the terms of `scope` by their types."""
-        self._scope, self._deadline = scope, deadline
-        self._loop_variables = frozenset(variables(*scope.loops))
-        self._lists = [*filter(cl.is_sequence, scope.terms)]
-        integers = self._terms_of(ty.IntType)
-        self._constants = [term for term in integers if isinstance(term, ex.Constant)]
-        self._numbers = [term for term in integers if term not in self._constants]
-        """The integers that vary: parts of the state, the loops' positions, and lengths."""
-        self._numbers += (ex.Size(items) for items in self._terms_of(ty.ListType))
-        self._stored = [term for term in self._numbers if term not in POSITIONS]
-        """The numbers other than the loops' positions."""
-        self.tests: dict[Expr, None] = {}
-        """The possible premises, as an ordered set."""
-        for test in self._find_tests():
-            self.tests |= dict.fromkeys((test, negation(test)))
+    number: Expr
+    position: Expr
+
+
+class Templates:
+    """The guesses about the terms of one scope.  Its methods raise `CancelledError`."""
+
+    def __init__(self, terms: ScopeTerms, deadline: Deadline) -> None:
+        """Store the arguments; `guesses` does the work."""
+        self._terms, self._scope, self._deadline = terms, terms.scope, deadline
 
     def guesses(self) -> Iterator[Guess]:
         """Yield the instances of all templates."""
         yield from self._distinct_items()
         yield from self._common_prefixes()
-        for number in filter(self._scope.is_new, self._stored):
+        for number in filter(self._scope.is_canonical, self._terms.state_numbers):
             yield from self._constant_bounds(number)
             yield from self._order_by_position(number)
         yield from self._comparisons()
         # There are cubically many sums, so inside a loop they may use only the loops' variables.
-        names = self._loop_variables
+        names = self._terms.loop_variables
         operands = [
-            term for term in self._numbers if not names or names.issuperset(variables(term))
+            term for term in self._terms.numbers if not names or names.issuperset(variables(term))
         ]
-        totals = [term for term in operands if term in self._stored]
+        totals = [term for term in operands if term in self._terms.state_numbers]
         yield from self._sums_of_two(operands, totals)
         yield from self._sums_of_three_lengths(totals)
         yield from self._tests_as_conclusions()
         yield from self._numbers_as_keys()
         yield from self._memberships()
 
-    def _terms_of(self, *kinds: type) -> list[Expr]:
-        return [term for term in self._scope.terms if isinstance(term.type, kinds)]
-
-    def _find_tests(self) -> Iterator[Expr]:
-        """Yield the possible premises: flags, tags, membership, and comparisons of elements."""
-        keys = self._scope.keys
-        for term in self._scope.terms:
-            if isinstance(term.type, ty.SetType | ty.MapType):
-                members = values_of(element_type(term.type), keys)
-                yield from (ex.Membership(member, term) for member in members)
-            elif term not in keys:
-                yield from (test for test, _ in cl.alternatives(term))
-                yield from cl.value_tests(term)
-        for one, other in combinations(keys, 2):
-            if one.type == other.type:
-                yield equal(one, other)
-                if isinstance(one.type, ty.SortType) and not one.type.symmetric:
-                    yield from (compare(one, "<", other), compare(other, "<", one))
-        scalars = self._terms_of(ty.IntType, ty.SortType)
-        fields = [term for term in scalars if isinstance(term, ex.FieldRead)]
-        for one, field in product(scalars, fields):
-            # A copy of a field in a message or a node usually has the field's name within its own.
-            # So this yields `x.epoch == self.epoch`, but not `x.index == self.epoch`.
-            is_copy = keyword(field) in keyword(one) and variables(one) and one not in keys
-            if is_copy and _is_comparable(one.type, field.type):
-                yield equal(one, field)
-
-    def _is_related(self, *terms: Expr) -> bool:
-        """Return whether the terms are new together, and worth combining.
-
-        The loops must have all their variables; without loops, one of the terms must.  So `sent[p]`
-        goes with `len(queue[p][q])`, but not with `len(copy[q])`.
-        """
-        names = self._loop_variables or {*max(map(variables, terms), key=len)}
-        return names.issuperset(variables(*terms)) and self._scope.is_new(*terms)
-
-    def _is_member(self, term: Expr, items: Expr) -> bool:
-        """Return whether `term` is the variable of a loop over `items`."""
-        variable = strip_narrowing(term)
-        return isinstance(variable, ex.Local) and loop(variable, items) in self._scope.loops
-
     # --- Templates about whole lists
 
     def _distinct_items(self) -> Iterator[Guess]:
         """Guess `len(set(log)) == len(log)`, if the items can be members of a set."""
-        for items in filter(self._scope.is_new, self._lists):
+        for items in filter(self._scope.is_canonical, self._terms.lists):
             item_type = element_type(items.type)
             if not any(map(ty.is_mutable, nested_types(item_type))):
                 test = equal(ex.Size(ex.Convert(items, ty.SetType(item_type))), ex.Size(items))
@@ -204,9 +152,9 @@ class Templates:
         """Guess that a list is a prefix of another, or else that the two agree in part."""
         pairs = [
             (one, other)
-            for one, other in permutations(self._lists, 2)
-            if self._scope.is_new(one, other)
-            and _is_comparable(element_type(one.type), element_type(other.type))
+            for one, other in permutations(self._terms.lists, 2)
+            if self._scope.is_canonical(one, other)
+            and is_comparable(element_type(one.type), element_type(other.type))
         ]
         for pair in pairs:
             self._deadline.check_cancelled()
@@ -216,7 +164,7 @@ class Templates:
                 Pattern.AGREES, pair, _no_conflict(pair), witnesses=_witnesses(*pair, above=0)
             )
         # Two lists may agree only up to a stored index, such as a commit index.
-        for pair, end in product(pairs, self._stored):
+        for pair, end in product(pairs, self._terms.state_numbers):
             self._deadline.check_cancelled()
             if not isinstance(end, ex.Size) and variables(*pair, end) == variables(*pair):
                 stops = plus(end, 1), end
@@ -226,7 +174,7 @@ class Templates:
                 ]
                 witnesses = _witnesses(end, pair[0], above=0)
                 yield Guess(
-                    Pattern.AGREES, (*pair, end), tests, witnesses, unless=_no_conflict(pair)
+                    Pattern.AGREES, (*pair, end), tests, witnesses, subsumed_by=_no_conflict(pair)
                 )
 
     # --- Templates about numbers
@@ -238,7 +186,7 @@ class Templates:
         yield Guess(
             Pattern.MAXIMUM, (number,), [compare(number, "<=", 0), compare(number, "<=", 1)]
         )
-        for constant in self._constants:
+        for constant in self._terms.constants:
             bound = compare(number, "<=", constant)
             yield Guess(Pattern.MAXIMUM, (number,), [bound], witnesses=_witnesses(number, above=1))
 
@@ -262,11 +210,12 @@ class Templates:
         """Guess `low < high`, `low <= high` and `low <= high + 1` for each pair of numbers."""
         # Positions are compared only if some test reads the innermost variable, and so can select
         # items.  Otherwise a bound on the length says the same as one on `i`.
-        numbers = self._numbers if self._scope.is_innermost(*self.tests) else self._stored
+        can_select_items = self._scope.uses_innermost_variable(*self._terms.tests)
+        numbers = self._terms.numbers if can_select_items else self._terms.state_numbers
         for low in numbers:
             above_zero, above_one = _witnesses(low, above=0), _witnesses(low, above=1)
             for high in numbers:
-                if high is not low and self._scope.is_new(low, high):
+                if high is not low and self._scope.is_canonical(low, high):
                     tight, loose = cl.upper_bounds(low, high), compare(low, "<=", plus(high, 1))
                     yield Guess(Pattern.WITHIN, (low, high), tight, above_zero, corollaries=[loose])
                     yield Guess(Pattern.WITHIN, (low, high), [loose], above_one)
@@ -277,13 +226,17 @@ class Templates:
         for one, other in combinations(operands, 2):
             both, witnesses = arith(one, "+", other), _witnesses(one, other, above=0)
             for total, shifted in right_sides.items():
-                if total is not one and total is not other and self._is_related(one, other, total):
+                if (
+                    total is not one
+                    and total is not other
+                    and self._terms.can_combine(one, other, total)
+                ):
                     equations = [equal(both, right) for right in shifted]
                     yield Guess(Pattern.SUM, (one, other, total), equations, witnesses)
 
     def _sums_of_three_lengths(self, totals: Sequence[Expr]) -> Iterator[Guess]:
         """Guess that items pass through three lists in turn, whose lengths add up to a counter."""
-        all_lengths = (term for term in self._stored if isinstance(term, ex.Size))
+        all_lengths = (term for term in self._terms.state_numbers if isinstance(term, ex.Size))
         for lengths in combinations(all_lengths, 3):
             first, second, third = lengths
             if not variables(first) == variables(second) == variables(third):
@@ -291,44 +244,48 @@ class Templates:
             partial_sums = [arith(one, "+", other) for one, other in combinations(lengths, 2)]
             first_two = partial_sums[0]
             for total in totals:
-                if total not in lengths and self._is_related(*lengths, total):
+                if total not in lengths and self._terms.can_combine(*lengths, total):
                     yield Guess(
                         Pattern.SUM,
                         terms=(first_two, third, total),
                         conclusions=[equal(arith(first_two, "+", third), total)],
                         witnesses=_witnesses(*partial_sums, above=0),
-                        unless=[equal(two, total) for two in partial_sums],
+                        subsumed_by=[equal(two, total) for two in partial_sums],
                     )
 
     # --- Templates about items
 
     def _tests_as_conclusions(self) -> Iterator[Guess]:
         """Guess that a test holds.  Under a premise, that is an implication between tests."""
-        for test in filter(self._scope.is_new, self.tests):
+        for test in filter(self._scope.is_canonical, self._terms.tests):
             # A conclusion such as `p != q` or `p < q` would mostly yield tautologies.
             if variable_relation(test) in {None, ex.Relation.EQ}:
                 yield Guess(Pattern.TEST, (test,), [test])
 
     def _numbers_as_keys(self) -> Iterator[Guess]:
         """Guess that a number is a key of a `dict[int, ...]`, give or take 1."""
-        for table, key in product(self._terms_of(ty.MapType), self._numbers):
-            is_numbered = _is_comparable(element_type(table.type), ty.INT)
-            if is_numbered and self._is_related(key, table) and not self._is_member(key, table):
+        for table, key in product(self._terms.of_type(ty.MapType), self._terms.numbers):
+            is_numbered = is_comparable(element_type(table.type), ty.INT)
+            if (
+                is_numbered
+                and self._terms.can_combine(key, table)
+                and not self._terms.ranges_over(key, table)
+            ):
                 tests = [ex.Membership(shifted, table) for shifted in _with_offsets(key)]
                 yield Guess(Pattern.MEMBER, (key, table), tests)
 
     def _memberships(self) -> Iterator[Guess]:
         """Guess which lists and sets a value is in, and where."""
         scope = self._scope
-        values = [term for term in scope.terms if term not in {*self._constants, *POSITIONS}]
+        values = [term for term in scope.terms if term not in {*self._terms.constants, *POSITIONS}]
         collections = [
             term
             for term in scope.terms
             if cl.is_sequence(term) or isinstance(term.type, ty.SetType)
         ]
-        for value, items in product(filter(scope.is_new, values), collections):
-            is_own_item = items in walk(value) or self._is_member(value, items)
-            if is_own_item or not scope.is_new(value, items):
+        for value, items in product(filter(scope.is_canonical, values), collections):
+            is_own_item = items in walk(value) or self._terms.ranges_over(value, items)
+            if is_own_item or not scope.is_canonical(value, items):
                 continue
             is_parameter, is_list = value in scope.parameters, cl.is_sequence(items)
             if is_parameter and not is_list:
@@ -353,13 +310,13 @@ class Templates:
         item_parts = [
             part
             for part in parts_of([item_at(items, SPARE_POSITION)])
-            if _is_comparable(value.type, part.type) and guards(part) == guards(items)
+            if is_comparable(value.type, part.type) and guards(part) == guards(items)
         ]
         if not item_parts:
             return
         corollaries = ex.Membership(value, items), _position_is_known(items, value)
         # Once the position of a record is known, those of its attributes say nothing new.
-        unless = [_position_is_known(items, whole) for whole in _path(value)]
+        subsumed_by = [_position_is_known(items, whole) for whole in _path(value)]
         for part, (number, position) in product(item_parts, self._indexes_for(value)):
             tests: list[Expr] = []
             for index in _with_offsets(position):
@@ -368,27 +325,27 @@ class Templates:
                 tests.append(ex.And((*in_range, is_there)))
             terms = value, items, number
             yield Guess(
-                Pattern.AGREES, terms, tests, _witnesses(number, above=0), corollaries, unless
+                Pattern.AGREES, terms, tests, _witnesses(number, above=0), corollaries, subsumed_by
             )
 
-    def _indexes_for(self, value: Expr) -> list[tuple[Expr, Expr]]:
-        """Return pairs of a number and an index, computed from it, at which `value` may be."""
+    def _indexes_for(self, value: Expr) -> list[_Index]:
+        """Return the indexes at which `value` may be found in a list."""
         scope, position = self._scope, self._scope.variable
         queue = indexed_list(scope.loops[-1]) if position else None
-        direct: list[tuple[Expr, Expr]] = []
-        from_head: list[tuple[Expr, Expr]] = []
-        from_tail: list[tuple[Expr, Expr]] = []
-        for number in self._numbers:
-            if not self._is_related(value, number):
+        direct: list[_Index] = []
+        from_head: list[_Index] = []
+        from_tail: list[_Index] = []
+        for number in self._terms.numbers:
+            if not self._terms.can_combine(value, number):
                 continue
-            if position and queue and not scope.is_innermost(number):
+            if position and queue and not scope.uses_innermost_variable(number):
                 # The number is the same for all items of the queue.  If that is a segment of the
                 # list, the number may say where the segment starts, or where it ends.
-                from_head.append((number, arith(number, "+", position)))
+                from_head.append(_Index(number, position=arith(number, "+", position)))
                 start = arith(number, "-", ex.Size(queue))
-                from_tail.append((number, arith(start, "+", position)))
+                from_tail.append(_Index(number, position=arith(start, "+", position)))
             else:
-                direct.append((number, number))
+                direct.append(_Index(number, position=number))
         return direct + from_head + from_tail
 
 
@@ -400,7 +357,7 @@ def _prefix_guess(short: Expr, long: Expr) -> Guess:
     pair = short, long
     left, right = _sliceable(pair)
     # Corollaries are matched by syntax, so the item is spelled as in an outer loop over `short`.
-    outer_position, *_ = POSITIONS
+    outer_position = POSITIONS[0]
     item = item_at(short, outer_position)
     return Guess(
         Pattern.PREFIX,
@@ -416,10 +373,11 @@ def _prefix_guess(short: Expr, long: Expr) -> Guess:
 
 
 def _position_is_known(items: Expr, value: Expr) -> Expr:
-    """Return a token for `corollaries` and `unless`: a lemma says where `value` is in `items`.
+    """Return a marker for the fact that some lemma says where `value` is in `items`.
 
-    It is an expression so that its variables can be renamed, and a number so that it equals no
-    conclusion.
+    One guess lists it in `corollaries` to suppress those that list it in `subsumed_by`.  It is
+    never evaluated.  It is an expression so that `candidates` can rename its variables, and has an
+    integer type so that it cannot equal a real conclusion.
     """
     return ex.IndexOf(items, value)
 
@@ -462,38 +420,3 @@ def _path(term: Expr) -> list[Expr]:
     """Return a term and those of which it is a part: `log[i].value`, `log[i]` and `log`."""
     is_part = isinstance(term, ex.Attribute | ex.Index | ex.Lookup | ex.Narrow)
     return [term, *_path(term.operand)] if is_part else [term]
-
-
-def keyword(term: Node) -> str:
-    """Return the last field, attribute or enum member in a term, outside of subscripts.
-
-    The result is "item" if there is none.  It names lemmas, and `_find_tests` selects tests by it.
-    """
-    match term:
-        case ex.Attribute(operand, name) if name.isdecimal():  # a component of a tuple
-            return keyword(operand)
-        case ex.FieldRead(name) | ex.Attribute(_, name) | ex.Literal(Atom(_, name)):
-            word = written_name(name).rpartition(".")[2].lstrip("_")
-            return word if word.isidentifier() else "item"
-        case ex.Lookup(operand) | ex.Index(operand):
-            return keyword(operand)
-        case _:
-            words = map(keyword, reversed(children(term)))
-            return next((word for word in words if word != "item"), "item")
-
-
-def variable_relation(test: Expr) -> ex.Relation | None:
-    """Return the operator of a test that compares a variable, other than with `None`."""
-    if not isinstance(test, ex.Compare) or test.right.type == ty.NONE:
-        return None
-    sides = map(strip_narrowing, (test.left, test.right))
-    return test.op if any(isinstance(side, ex.Local) for side in sides) else None
-
-
-def _is_comparable(one: ty.Type, other: ty.Type) -> bool:
-    """Return whether two types have the same kinds of value, apart from `None`."""
-
-    def kinds(type_: ty.Type) -> set[object]:
-        return {variable_kind(member) for member in union_members(type_) if member != ty.NONE}
-
-    return kinds(one) == kinds(other)
