@@ -2,7 +2,7 @@
 
 `rule` reduces a temporal claim to queries, whose names mean little to a user.  After a proof,
 `prove/methods/induction_attempts.py` calls `describe_argument` for the rows `ranking`, `assumes`
-and `ignores`.  After a failure, `prove/explanation/failures.py` passes the query that failed to the
+and `ignores`.  After a failure, `prove/explanation/` passes the query that failed to the
 other functions.  Its `QueryKind` tells which premise of the rule is missing, and so what to repair.
 
 For example, `work(p)` adds `p` to `done`, and the claim is `eventually(p in done)`, but the user

@@ -20,46 +20,34 @@ For example, the claim `shipped <= ordered` needs the lemma `packed <= ordered`,
 not preserve.  Houdini drops the lemma, and then the claim at `ship`.  With the lemma assumed, the
 claim is inductive.  So it waits, and the user sees the step `pack`.
 
-Such a second try assumes unproved lemmas, so nothing here can prove a claim.  All wording about
-temporal claims comes from `liveness/diagnosis.py`.
+Such a second try assumes unproved lemmas, so nothing here can prove a claim.  This module decides
+which query of which claim to blame, and `failed_query.py` turns that query into a trace or a text.
 
 Tests: `tests/unit/proofs/test_failure_explanations.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
 from functools import cache, partial
-from typing import TypeAlias
 
 from modelcheck.ir.graph_search import depth_first
-from modelcheck.ir.types import SetType
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.proofs.first_order.induction import NotInductive
-from modelcheck.proofs.first_order.verification_conditions import DERIVATION, Query
-from modelcheck.proofs.induction.k_induction import (
-    Goal,
-    InductionFailure,
-    Refuted,
-)
+from modelcheck.proofs.induction.k_induction import Goal, InductionFailure, Refuted
 from modelcheck.proofs.liveness import diagnosis
 from modelcheck.proofs.liveness.rule import Rule
 from modelcheck.proofs.prove.assumptions.assumption_analysis import has_limit
-from modelcheck.proofs.prove.explanation.query_traces import SIZE_BOUNDS, QueryTracer
+from modelcheck.proofs.prove.explanation.failed_query import Explanation, FailedQuery, SolverFailure
+from modelcheck.proofs.prove.explanation.query_traces import QueryTracer
 from modelcheck.proofs.prove.explanation.refutation import Refuter
-from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import LivenessHints
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
-
-_Explanation: TypeAlias = Refuted | InductionFailure | Unknown
-"""What the user sees: a trace from an initial state, a step from any state, or only a message."""
-_SolverFailure: TypeAlias = NotInductive | Unknown
-"""Why Houdini dropped a claim: the sizes of a model, without a trace, or that z3 gave up."""
 
 
 @frozen
@@ -81,7 +69,7 @@ class FailureExplainer:
     """The prover for all sizes, after its run.  It is only read, since `retry` works on a copy.
 
     A claim is proved by several *queries*, such as one for each action.  For a dropped claim,
-    `failures` has its `_SolverFailure`, and `failed_queries` the query at which that happened.
+    `failures` has its `SolverFailure`, and `failed_queries` the query at which that happened.
     """
     quotas: Collection[str]
     """The parameters with an integer for each element of a sort, which the proof leaves open."""
@@ -103,7 +91,7 @@ class FailureExplainer:
         """Several claims may wait for one lemma, and a diagnosis takes seconds.  If a lemma turns
         out false, only a `_Waiting` for it is outdated, so `_explain_waiting` tries again."""
 
-    def explain(self, goal: Goal, result: _SolverFailure) -> _Explanation:
+    def explain(self, goal: Goal, result: SolverFailure) -> Explanation:
         """Return a counterexample, a counterexample to induction, or why there is neither."""
         stopped = self.induction.stopped or self.deadline.stopped
         if stopped is not None:  # an explanation would need more searches
@@ -123,7 +111,7 @@ class FailureExplainer:
             return replace(proof, message=f"{proof.message}; {note}")
         return proof
 
-    def _explain_waiting(self, name: str, waiting: _Waiting) -> _Explanation:
+    def _explain_waiting(self, name: str, waiting: _Waiting) -> Explanation:
         """Explain a claim by the failure of a lemma that it waits for, directly or not."""
         awaited = waiting.lemmas
         # The lemma that failed first is the likeliest cause, and each diagnosis takes seconds.
@@ -146,7 +134,7 @@ class FailureExplainer:
         result = self._diagnose_once(name)
         return result.lemmas if name != excluded and isinstance(result, _Waiting) else ()
 
-    def _blame(self, name: str, lemma: str, cause: InductionFailure) -> _Explanation:
+    def _blame(self, name: str, lemma: str, cause: InductionFailure) -> Explanation:
         """Return the lemma's failure, unless the claim `name` is itself false at those sizes."""
         return self._refuter.refute(name, cause.values) or replace(cause, violated_lemma=lemma)
 
@@ -172,7 +160,7 @@ class FailureExplainer:
             if not self.induction.has_failed_query(name) or self._refute_at_own_sizes(name)
         }
 
-    def _diagnose(self, name: str) -> _Explanation | _Waiting:
+    def _diagnose(self, name: str) -> Explanation | _Waiting:
         """Try a failed claim again, with all lemmas that are not known to be false."""
         if refuted := self._refute_at_own_sizes(name):
             return refuted
@@ -184,58 +172,8 @@ class FailureExplainer:
             if name not in prover.failures:
                 cited = prover.directly_cited_by(name)
                 return _Waiting(tuple(lemma for lemma in self.induction.failures if lemma in cited))
-        return self._explain_query(name, prover.failed_queries[name], prover.failures[name])
-
-    def _explain_query(self, name: str, query: Query, result: _SolverFailure) -> _Explanation:
-        """Explain the query at which a claim fails even with all lemmas."""
-        failure = self._find_small_failure(name, query, result)
-        if failure and (explanation := self._explain_with_trace(name, query, failure)):
-            return explanation
-        return self._explain_without_trace(name, query, result)
-
-    def _find_small_failure(
-        self, name: str, query: Query, result: _SolverFailure
-    ) -> InductionFailure | None:
-        """Return a model of `query` as states of the spec, if there is one with small sorts."""
-        known = result if isinstance(result, NotInductive) else NotInductive(sizes={})
-        # If a temporal claim may never end, a step that passes a message on is the best example.
-        cases = *diagnosis.forwarding_queries(self.rule, query), query
-        tracer = self.tracer()
-        models = (tracer.find_model(case, known.sizes, name, known.expansion) for case in cases)
-        return next(filter(None, models), None)
-
-    def _explain_with_trace(
-        self, name: str, query: Query, failure: InductionFailure
-    ) -> _Explanation | None:
-        """Explain by `failure`; return `None` if it is an initial state of a temporal claim."""
-        if refuted := self._refuter.refute(name, failure.values):
-            return refuted
-        meaning = self._temporal_meaning(name, query)
-        if query.has_pre_state:
-            remarks = (*failure.remarks, *self._describe_unassumed())
-            return replace(failure, meaning=meaning, remarks=remarks)
-        # A query without a pre-state is about an initial state.
-        return None if meaning else self._refuter.refute_initially(name, failure)
-
-    def _explain_without_trace(
-        self, name: str, query: Query, result: _SolverFailure
-    ) -> Refuted | Unknown:
-        """Describe the query in words, unless a search at the solver's sizes refutes the claim."""
-        unassumed = tuple(self._describe_unassumed()) if query.has_pre_state else ()
-        if isinstance(result, Unknown):
-            undecided = self._describe_undecided(name, query, result)
-            return replace(result, message="; ".join((undecided, *unassumed)))
-        if meaning := self._temporal_meaning(name, query):
-            return Unknown(Reason.UNKNOWN, "; ".join((meaning, *unassumed)))
-        constants = {key: value for key, value in result.constants.items() if key in self.names}
-        values = {**result.sizes, **constants}
-        where = f"with {counterexamples.format_sizes(values)}" if values else "for some size"
-        message = "; ".join((f"not inductive {where}, at `{query.name}`", *unassumed))
-        return self._refuter.refute(name, values) or Unknown(Reason.UNKNOWN, message)
-
-    def _temporal_meaning(self, name: str, query: Query) -> str:
-        """Return what a failed query means for a temporal claim, or "" for any other claim."""
-        return diagnosis.describe_failure(self.rule, self.hints, name, query)
+        query, result = prover.failed_queries[name], prover.failures[name]
+        return FailedQuery(name, query, result, self.tracer(), self._refuter, self.hints).explain()
 
     def _with_open_question(self, name: str, unknown: Unknown) -> Unknown:
         """Name the query at which a claim was stuck before a limit, if it was."""
@@ -243,33 +181,6 @@ class FailureExplainer:
             return unknown
         question = diagnosis.describe_question(self.rule, self.hints, name, query)
         return replace(unknown, message=f"stopped before settling {question}")
-
-    def _describe_undecided(self, name: str, query: Query, unknown: Unknown) -> str:
-        """Say which query has neither a proof nor a small model, and what may help."""
-        question = diagnosis.describe_question(self.rule, self.hints, name, query)
-        text = (
-            f"the solver could not decide {question}, and found no counterexample with up to "
-            f"{SIZE_BOUNDS[-1]} elements in a sort"
-        )
-        if query.name == DERIVATION:  # It asks whether the lemmas imply the claim in one state.
-            return f"{text}. {diagnosis.resting_advice(self.rule)}"
-        meaning = self._temporal_meaning(name, query)
-        return "; ".join(filter(None, (meaning, text, unknown.message)))
-
-    def _describe_unassumed(self) -> Iterator[str]:
-        """Yield a remark for each invariant that the pre-state of a failed query may violate."""
-        for claim in self._conditions.spec.normal.claims:
-            if not claim.kind.is_state_invariant:
-                continue
-            name = claim.name
-            lacks_encoding = name in self._conditions.left_out
-            if lacks_encoding or name in self._false_claims:
-                yield f"`{name}` is not assumed: `--property {name}` says why"
-            elif sets := [each.name for each in claim.parameters if isinstance(each.type, SetType)]:
-                yield (
-                    f"`{name}` is assumed for only one arbitrary {quote_names(sets)}, "
-                    "not for every set"
-                )
 
     def _refute_at_own_sizes(self, name: str) -> Refuted | None:
         """Search at the sizes at which Houdini dropped a claim, with the declared constants."""
