@@ -7,6 +7,7 @@ queries          trusted: the types that those two modules share
 conditions       trusted: what the claim demands of states and steps
 enabledness      trusted: when a fair action can change the state
 measures         trusted: the well-founded orders of which a ranking consists
+multiset_order   trusted: the measure for messages that are forwarded
 field_measures   trusted: the measures of each type of field
 ranking_search   untrusted: finds a ranking
 diagnosis        untrusted: the words and examples for the report

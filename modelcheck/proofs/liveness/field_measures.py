@@ -37,15 +37,9 @@ from modelcheck.ir.values import frame_label, written_name
 from modelcheck.proofs.first_order import comparisons, expressions
 from modelcheck.proofs.first_order import values as fo
 from modelcheck.proofs.first_order.signature import Signature, exists
-from modelcheck.proofs.first_order.transition_system import (
-    FirstOrderSystem,
-)
-from modelcheck.proofs.liveness.measures import (
-    Measure,
-    PointwiseMeasure,
-    QueueMeasure,
-    multiset_measures,
-)
+from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
+from modelcheck.proofs.liveness.measures import Measure, PointwiseMeasure, QueueMeasure
+from modelcheck.proofs.liveness.multiset_order import multiset_measures
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.proofs.values.algebra import EncodingError

@@ -2,7 +2,7 @@
 
 A *measure* is a part of the state, together with a direction.  In this package,
 `field_measures.py` derives all of them from the types of the fields, `ranking_search.py` picks
-some, and `rule.py` proves that the steps respect those.  For one step, `Measure.relate` gives two
+some, and `termination.py` encodes that the steps respect those.  `Measure.relate` gives a step two
 formulas: that the step keeps the measure, and that it is monotone, which means that it keeps the
 measure or moves it in its direction.
 
@@ -25,35 +25,27 @@ proved to terminate.  A missing measure only costs a proof.
 
 Tests: tests/unit/proofs/test_termination_measures.py pairs protocols that end with ones that cycle.
 Certificates store the names and formulas of their measures.  tests/golden/test_released_proofs.py
-rechecks some for each of the three kinds, and fails if their wording or formulas change.
+rechecks some for each kind of measure, and fails if their wording or formulas change.
 """
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
-from typing import Final, NamedTuple, NewType
+from collections.abc import Callable
+from typing import Final, NamedTuple
 
 from modelcheck.ir import types as ty
 from modelcheck.proofs.first_order import values as fo
-from modelcheck.proofs.first_order.signature import Signature, exists, forall, sort_size_constant
-from modelcheck.proofs.first_order.transition_system import (
-    FirstOrderSystem,
-    Transition,
-)
+from modelcheck.proofs.first_order.signature import forall, sort_size_constant
+from modelcheck.proofs.first_order.transition_system import FirstOrderSystem, Transition
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 from modelcheck.source.frozen import frozen
 
-_LIMIT: Final = "a bound on all constants"
-"""The name of the limit's symbol.  Each `z3.Int(_LIMIT)` is the same constant."""
 _LIMIT_FACTOR: Final = 64
 """The limit is at least this multiple of each constant, so that it exceeds a bound like `3 * N`."""
 _MIN_LIMIT: Final = 2**32
 """It is also at least this number, so that it exceeds the usual bounds that are literals."""
-_lexicographic_pair: Final = partial(fo.Struct, "lexicographic", ("major", "minor"))
-"""Makes a value that `Signature.less` compares by its first part, and then by its second."""
 
 
 class Movement(NamedTuple):
@@ -86,12 +78,17 @@ class Measure(ABC):
         """Encode how `step` moves the measure from the pre-state of `system`."""
 
 
+def limit_constant() -> Term:
+    """Return the symbol of the limit.  Every call gives the same z3 constant."""
+    return z3.Int("a bound on all constants")
+
+
 def limit_axiom(system: FirstOrderSystem) -> Formula:
     """Encode that the limit far exceeds all sizes and constants, also those in a dict over a sort.
 
     Any limit is sound, and every model has such a one.  A larger one only proves more.
     """
-    limit, signature = z3.Int(_LIMIT), system.signature
+    limit, signature = limit_constant(), system.signature
 
     def is_small(value: fo.Value) -> Formula:
         match value:
@@ -106,15 +103,17 @@ def limit_axiom(system: FirstOrderSystem) -> Formula:
     return smt.conj(limit >= _MIN_LIMIT, *map(is_small, (*sizes, *system.constants.values())))
 
 
-# --- The three kinds of measure
+# --- Measures of one field.  `multiset_order.py` has a third kind, which may span several.
 
 
 @frozen(eq=False)
 class PointwiseMeasure(Measure):
     """A flag or a number for each value of `keys`, all of which may move in only one direction.
 
-    The sets and dicts of a real state are finite, so only finitely many flags are true, and numbers
-    not 0.  Sorts are finite too, so finitely many keys are *small*: with all integers in the limit.
+    The sets and dicts of a real state are finite, so only finitely many flags are true, and only
+    finitely many numbers differ from 0.  `field_measures.py` guarantees this of every `read`.  A
+    key is *small* if all its integers are between `-limit` and `limit`.  Since sorts are finite,
+    there are finitely many small keys.
 
         move              allowed if                       ends because
         a flag falls      always                           finitely many are true
@@ -140,7 +139,7 @@ class PointwiseMeasure(Measure):
         before, after = system.fields[self.field], step.after.fields[self.field]
         if before is after:  # A step shares the values of the fields that it does not write.
             return _UNTOUCHED
-        old, new, limit = self.read(before), self.read(after), z3.Int(_LIMIT)
+        old, new, limit = self.read(before), self.read(after), limit_constant()
         # Without this, a `set[int]` could gain 0, 1, 2 and so on forever.
         has_small_keys = smt.conj_all(
             z3.And(-limit <= key, key <= limit) for key in self.keys if z3.is_int(key)
@@ -202,111 +201,3 @@ class QueueMeasure(Measure):
             shows_no_progress=forall(self.keys, premise=was_at_head, formula=smt.neg(shifts)),
             is_monotone=forall(self.keys, premise=True, formula=smt.disj(stays, shifts)),
         )
-
-
-class _LevelledMessages(NamedTuple):
-    """The messages of one shape in a set or bag, and the level of each in terms of its keys."""
-
-    copies: PointwiseMeasure
-    level: fo.Value
-
-
-class _Change(NamedTuple):
-    """For the values of `keys` with which it `happens`, a message of this rank comes or goes."""
-
-    keys: Sequence[Term]
-    happens: Formula
-    rank: fo.Value
-
-
-@frozen(eq=False)
-class MultisetMeasure(Measure):
-    """Messages in the multiset order (Dershowitz and Manna): one may give way to many later ones.
-
-    For example, a node consumes `Flood(ttl=3)` and sends `Flood(ttl=2)` to all its neighbours.  The
-    *level* of such a message is `-ttl`.  A message is later than another if its level is greater,
-    or if the levels are equal and it comes further on in `shapes`.  No chain of ever later messages
-    is infinite, since sorts are finite and `_levels` caps integers at the limit.
-    """
-
-    shapes: Sequence[_LevelledMessages]
-
-    def relate(self, system: FirstOrderSystem, step: Transition) -> Movement:
-        """Encode that no message comes or goes, and that each new one replaces an earlier one."""
-        kept: list[Formula] = []
-        gains: list[_Change] = []
-        losses: list[_Change] = []
-        for position, (copies, level) in enumerate(self.shapes):
-            old = copies.read(system.fields[copies.field])
-            new = copies.read(step.after.fields[copies.field])
-            if not copies.is_number:  # A set is a bag with at most one copy.
-                old, new = fo.ite_number(old, 1, 0), fo.ite_number(new, 1, 0)
-            # A count in a `Counter` may fall below 0 forever, so that must not justify a gain.
-            is_lost = smt.conj(new < old, old > 0)
-            rank = _lexicographic_pair((level, fo.SymbolicInt(position)))
-            kept.append(forall(copies.keys, premise=smt.disj(new > old, is_lost), formula=False))
-            gains.append(_Change(copies.keys, new > old, rank))
-            # A loss is quantified inside a gain, so it needs variables of its own.
-            lost_keys = [z3.Const(f"the lost {key}", key.sort()) for key in copies.keys]
-            rename = smt.Substitution([*zip(copies.keys, lost_keys, strict=True)])
-            losses.append(_Change(lost_keys, rename.folded(is_lost), fo.substitute(rank, rename)))
-        justified: list[Formula] = []
-        for gain in gains:
-            replaces_earlier = smt.disj_all(
-                exists(loss.keys, loss.happens, system.signature.less(loss.rank, gain.rank))
-                for loss in losses
-            )
-            justified.append(forall(gain.keys, premise=gain.happens, formula=replaces_earlier))
-        return Movement(shows_no_progress=smt.conj_all(kept), is_monotone=smt.conj_all(justified))
-
-
-_LevelKind = NewType("_LevelKind", str)
-"""Such as "a lower `ttl`, within a bound".  Levels of one kind have one type, to be comparable."""
-
-
-def multiset_measures(measures: Sequence[Measure], signature: Signature) -> list[MultisetMeasure]:
-    """Return for each kind of level a measure of all shapes that have it, and one of each alone."""
-    groups: dict[_LevelKind, list[_LevelledMessages]] = {}
-    for copies in measures:
-        # The rising measure of a shape reads the same copies as the falling one.
-        if isinstance(copies, PointwiseMeasure) and not copies.rises:
-            # "value" names a message that is not a record.  A `message` of `None` has no levels.
-            for kind, level in _levels("value", copies.message, siblings={}, signature=signature):
-                groups.setdefault(kind, []).append(_LevelledMessages(copies, level))
-    together, alone = list[MultisetMeasure](), list[MultisetMeasure]()
-    for kind, group in groups.items():
-        description = f"messages give way to ones with {kind}"
-        together.append(MultisetMeasure(description, group))
-        if len(group) > 1:
-            alone += (MultisetMeasure(description, [shape]) for shape in group)
-    return together + alone  # The first with a description has it as its name, without primes.
-
-
-def _levels(
-    name: str, part: fo.Value | None, siblings: Mapping[str, fo.Value], signature: Signature
-) -> Iterator[tuple[_LevelKind, fo.Value]]:
-    """Yield the kind and value of each level that the attribute `name` of a message may give.
-
-    `part` is its value, and `siblings` are all attributes of the same record.
-    """
-    if isinstance(part, fo.Struct):  # a record or tuple
-        attributes = dict(zip(part.names, part.parts, strict=True))
-        for attribute, value in attributes.items():
-            yield from _levels(attribute, value, attributes, signature)
-    elif isinstance(part, fo.SymbolicInt):
-        for way, level in (("higher", part.value), ("lower", -part.value)):
-            capped = fo.ite_number(level < z3.Int(_LIMIT), level, z3.Int(_LIMIT))
-            yield _LevelKind(f"a {way} `{name}`, within a bound"), fo.SymbolicInt(capped)
-    elif isinstance(part, fo.SortElement):
-        sort = signature.open_sorts[str(part.term.sort())]
-        if sort.symmetric:  # It has no order.
-            return
-        # On a ring of 1 to 4, a message that ends at 2 visits 3, 4, 1 and 2.  Its levels are then
-        # (False, 3), (False, 4), (True, 1) and (True, 2).  If the end is the attribute itself, the
-        # flag is always true, which leaves the plain order of the sort.
-        for end_name, end in (siblings or {name: part}).items():
-            if isinstance(end, fo.SortElement) and end.term.sort() == part.term.sort():
-                has_wrapped = fo.SymbolicBool(smt.neg(signature.less(end, part)))
-                way = "" if end is part else f", on the ring towards `{end_name}`"
-                kind = _LevelKind(f"a later {sort.name} as `{name}`{way}")
-                yield kind, _lexicographic_pair((has_wrapped, part))
