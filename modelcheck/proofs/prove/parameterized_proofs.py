@@ -38,19 +38,15 @@ from typing import Final, TypeAlias
 from modelcheck.limits import Deadline
 from modelcheck.proofs.first_order.induction import InductionProver as FirstOrderProver
 from modelcheck.proofs.first_order.induction import InductionResult, NotInductive, ProvedForAllSizes
-from modelcheck.proofs.first_order.verification_conditions import (
-    VerificationConditions,
-)
-from modelcheck.proofs.induction.k_induction import (
-    Refuted,
-)
+from modelcheck.proofs.first_order.verification_conditions import VerificationConditions
+from modelcheck.proofs.induction.k_induction import Refuted
 from modelcheck.proofs.liveness.rule import ExtendedConditions
 from modelcheck.proofs.prove.errors import ContradictoryAssumptions
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.preparation.claim_queries import ClaimQueries
+from modelcheck.proofs.prove.preparation.generalised_spec import GeneralisedSpec
 from modelcheck.proofs.prove.preparation.parameterized_encoding import (
     EncodingChoices,
-    GeneralisedSpec,
     SafetyEncoding,
 )
 from modelcheck.proofs.smt.cancellation import time_share

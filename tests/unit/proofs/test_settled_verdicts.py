@@ -26,7 +26,7 @@ from modelcheck.proofs.prove import command, errors
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.find import all_sizes_search, search_errors
 from modelcheck.proofs.prove.methods import all_sizes, inference, trial_proofs
-from modelcheck.proofs.prove.preparation import parameterized_encoding
+from modelcheck.proofs.prove.preparation import generalised_spec
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.prove.verdicts import proved_names
@@ -399,7 +399,7 @@ def test_lemmas_for_safety_are_found_before_liveness_is_tried() -> None:
 def test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes(monkeypatch) -> None:
     def interrupt(*_: object) -> None:
         refusal = ConfigError(errors.NotAnInvariant("Chain", "any diagnostic"))
-        monkeypatch.setattr(parameterized_encoding, "check_uniform", raising(refusal))
+        monkeypatch.setattr(generalised_spec, "check_uniform", raising(refusal))
         raise KeyboardInterrupt
 
     monkeypatch.setattr(trial_proofs.TrialProof, "adopt", interrupt)

@@ -2,9 +2,7 @@
 
 `ParameterizedProver` solves the queries; nothing is proved here.  The spec passes these stages:
 
-    GeneralisedSpec.unbounded   what depends on the symbolic parameters
-    GeneralisedSpec.relaxed     the spec, loaded again without the bounds that depend on them
-    GeneralisedSpec.normal      its normal form
+    SafetyEncoding.source       the spec without what ties it to one size (`generalised_spec.py`)
     SafetyEncoding.form         that, rewritten by `proofs/proof_form`: a count of a list's items
                                 becomes a field, and a loop that has no encoding is eliminated, or
                                 *cut* into one step per iteration
@@ -15,17 +13,6 @@ iteration, and its `conditions` have a query for each invariant and step.
 
 The stages are lazy, because some callers need only `form`, and can be read in any order.  A stage
 raises `ConfigError` for a spec that it cannot handle.
-
-The spec is compiled at one size, so the queries are valid for all sizes only if its code is the
-same at each.  `normal` is the result of that check, and every query is made from it.  The one
-exception is `is_trial`.
-
-A declared bound is encoded as it is written, unless it is
-
-    symbolic    it depends on a symbolic parameter, and stays as a formula; its field is a *counter*
-    dropped     it depends on one, and `relaxed` lacks it
-    unchecked   it is no part of a type, and has no encoding: see `unchecked_fields`
-    unproved    the caller has failed to prove it, and has put it in the file's `unproved_bounds`
 
 `evaluation` is the built-in claim that nothing raises or exceeds a bound that is encoded.
 
@@ -39,45 +26,26 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property, partial
 
-from modelcheck.compiler.pipeline import lower
-from modelcheck.ir.module import NormalModule
-from modelcheck.ir.named_bounds import CHECKED_BOUNDS, without_symbolic_bounds
 from modelcheck.limits import Deadline
-from modelcheck.passes.normal_form import normalise
-from modelcheck.proofs.encoding.type_invariants import erase_int_bounds
 from modelcheck.proofs.first_order.transition_system import FirstOrderSystem
 from modelcheck.proofs.first_order.verification_conditions import (
     VerificationConditions,
     verification_conditions,
 )
-from modelcheck.proofs.induction.k_induction import (
-    Refuted,
-)
-from modelcheck.proofs.liveness.conditions import with_obligations, without_obligations
-from modelcheck.proofs.parametric.dropped_bounds import (
-    WidenedParameters,
-    has_guarded_scalars,
-    reload_without_bounds,
-    widened_parameters,
-)
-from modelcheck.proofs.parametric.symbolic_parameters import UnboundedSorts, analyse_unbounded_sorts
+from modelcheck.proofs.induction.k_induction import Refuted
 from modelcheck.proofs.proof_form.loop_elimination import has_eliminable_loops
 from modelcheck.proofs.proof_form.pipeline import ProofForm, proof_form
 from modelcheck.proofs.prove.explicit import counterexamples
-from modelcheck.proofs.prove.explicit.early_failures import (
-    LoopFindings,
-    false_between_iterations,
-)
+from modelcheck.proofs.prove.explicit.early_failures import LoopFindings, false_between_iterations
 from modelcheck.proofs.prove.explicit.larger_quotas import refuted_by_larger_quotas
+from modelcheck.proofs.prove.preparation.generalised_spec import GeneralisedSpec
 from modelcheck.proofs.prove.preparation.smt_encoding import (
     distinct_refusals,
     encoding_errors,
     reporting_encoding_errors,
 )
-from modelcheck.proofs.prove.preparation.uniformity import check_uniform
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.values.algebra import EncodingError
-from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import LoopExemption
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
@@ -98,139 +66,6 @@ class EncodingChoices:
 
     Only a certificate that was made without them turns it off, since they renumber later symbols.
     """
-
-
-@frozen(eq=False)
-class GeneralisedSpec:
-    """A spec without what ties it to one size.  It is the same for every form of the loops."""
-
-    spec: PreparedSpec
-    names: tuple[str, ...]
-    """The symbolic parameters."""
-    temporal_names: tuple[str, ...]
-    """The temporal claims to prove, whose code must be the same at every size too."""
-    is_trial: bool
-    """Whether to skip the comparison with other sizes.  No verdict may rest on such a spec:
-    see `test_a_trial_does_not_count_if_its_lemmas_differ_at_other_sizes`."""
-    extends_claims: bool
-    """As in `EncodingChoices`."""
-
-    @cached_property
-    def unbounded(self) -> UnboundedSorts:
-        """What in the spec depends on the symbolic parameters: constants, bounds and quotas."""
-        loaded, temporal = self.spec.loaded, self.temporal_names
-        if temporal:
-            # The *obligations* of a temporal claim are its conditions, added as claims so that they
-            # pass through the same stages.  `encode` hides them from the queries about safety.
-            loaded = replace(loaded, module=with_obligations(loaded.module, temporal))
-        return analyse_unbounded_sorts(loaded, self.names, assumes_fairness=bool(temporal))
-
-    @property
-    def quotas(self) -> Collection[str]:
-        """The parameters like `K = each(Process, (2, 1, 0))`.  Proofs cover any such integers."""
-        return self.unbounded.arbitrary.quotas
-
-    @cached_property
-    def relaxed(self) -> PreparedSpec:
-        """The spec without the dropped bounds.  This may load its file again."""
-        spec, unbounded = self.spec, self.unbounded
-        # A parameter of an action may range over its guard only because its type is large at this
-        # size.  A smaller model tries the whole type, and the reload makes the proof cover that.
-        if unbounded.dropped_bounds or has_guarded_scalars(spec.loaded.module):
-            return reload_without_bounds(spec, unbounded.source)
-        return spec
-
-    def widened_parameters(self) -> WidenedParameters:
-        """Return the parameters of fair actions that `relaxed` widens, for temporal claims."""
-        original, relaxed = self.spec.loaded, self.relaxed.loaded
-        return widened_parameters(original, relaxed) if self.temporal_names else {}
-
-    @cached_property
-    def unchecked_fields(self) -> tuple[str, ...]:
-        """The fields whose `CHECKED_BOUNDS` the proof leaves out.
-
-        These are the `field_hints`, which the compiler turns into checks in the steps.  If one has
-        no encoding, as for `MaxLen` of a `set[int]`, all are left out, and `abstractions` says so.
-        """
-        hints = self.relaxed.loaded.field_hints
-        return (*hints,) if hints and self._has_unencodable_check() else ()
-
-    def _has_unencodable_check(self) -> bool:
-        """Encode the spec once, and return whether that fails at the check of a bound."""
-        spec = self.relaxed
-        try:
-            self.encode(proof_form(self._normalise_without_symbolic_bounds(spec)))
-        except EncodingError as error:
-            # A check has the span of its field (`test_a_bound_without_an_encoding_costs_no_proof`).
-            # `conditions` meets any other error again, and reports it.
-            return any(error.span == field.span for field in spec.loaded.module.fields)
-        return False
-
-    def _reload_without_checks(self) -> PreparedSpec:
-        loaded = self.relaxed.loaded
-        # This overwrites nothing: a spec with any `unproved_bounds` is compiled without checks, so
-        # it has no `unchecked_fields`.
-        file = replace(loaded.file, unproved_bounds=frozenset({CHECKED_BOUNDS}))
-        marked = replace(self.relaxed, loaded=replace(loaded, file=file))
-        return reload_without_bounds(marked, self.unbounded.source)
-
-    @cached_property
-    def normal(self) -> NormalModule:
-        """The spec in normal form, after loading it at other sizes to check that it is the same."""
-        spec = self._reload_without_checks() if self.unchecked_fields else self.relaxed
-        if self.is_trial:
-            return self._normalise_without_symbolic_bounds(spec)
-        return check_uniform(
-            spec,
-            self._normalise_without_symbolic_bounds,
-            self.names,
-            derived=self.unbounded.derived,
-            counters={},  # Their bounds have been erased.
-        )
-
-    def _normalise_without_symbolic_bounds(self, spec: PreparedSpec) -> NormalModule:
-        """Lower counters again as plain integers, so that no type has a bound of one size."""
-        loaded = spec.loaded
-        erased = {
-            counter.name: erase_int_bounds(counter.type)
-            for counter in loaded.module.fields
-            if counter.name in self.unbounded.counters
-        }
-        if erased:
-            loaded = lower(loaded.file, loaded.module.name, field_types=erased)
-        return normalise(with_obligations(loaded.module, self.temporal_names))
-
-    def encode(self, form: ProofForm, *, lacks_checks: bool = False) -> FirstOrderSystem:
-        """Encode the steps of `form`.  Raises: `EncodingError`.
-
-        `lacks_checks` says that there are `unchecked_fields`.  It changes no formula, but tells the
-        cross-check that a value out of bounds does not contradict the proof.  So an encoding on
-        which no verdict rests can omit it.
-        """
-        unbounded, unproved = self.unbounded, self.spec.loaded.file.unproved_bounds
-        counters = {
-            name: without_symbolic_bounds(bounds, name, unproved.__contains__)
-            for name, bounds in unbounded.counters.items()
-        }
-        return FirstOrderSystem.encode(
-            without_obligations(form.normal),
-            unbounded.sorts,
-            unbounded.integers,
-            unbounded.definitions,
-            counters,
-            arbitrary=unbounded.arbitrary,
-            sizes=unbounded.sizes,
-            has_dropped_bounds=lacks_checks or bool(unbounded.dropped_bounds),
-            extends_claims=self.extends_claims,
-        )
-
-    def has_encoding(self, form: ProofForm) -> bool:
-        """Return whether `encode` accepts `form`."""
-        try:
-            self.encode(form)
-        except EncodingError:
-            return False
-        return True
 
 
 @frozen(eq=False)
