@@ -31,7 +31,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, Literal, TypeAlias, get_args
+from typing import Final, Literal, NamedTuple, TypeAlias, get_args
 
 from annotated_types import Ge, Gt, Interval, Le, Lt
 
@@ -39,7 +39,6 @@ from modelcheck.compiler.lowering.core.context import LoweringError
 from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.ir.expr import Arith, ArithOp, Expr
 from modelcheck.ir.module import Bounds, Field, IntBounds, MapBounds, NoSymbolicBounds, RecordBounds
-from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import (
     BagType,
     IntType,
@@ -50,8 +49,13 @@ from modelcheck.ir.types import (
     is_dict_record,
 )
 from modelcheck.loader.errors.parametric import NonCounterField
-from modelcheck.loader.syntax.leading_guards import names_in
 from modelcheck.loader.syntax.traversal import unqualified_name
+from modelcheck.proofs.parametric.class_annotations import (
+    attribute_declarations,
+    class_definition,
+    field_annotations,
+    record_annotations,
+)
 from modelcheck.proofs.parametric.dependency_analysis import (
     Dependencies,
     evaluate_in,
@@ -62,13 +66,21 @@ from modelcheck.source.frozen import frozen
 
 _Side: TypeAlias = Literal["low", "high"]
 
-_SIDES: Final[dict[str, tuple[_Side, int]]] = {
-    "ge": ("low", 0),
-    "gt": ("low", 1),
-    "le": ("high", 0),
-    "lt": ("high", -1),
+
+class _Endpoint(NamedTuple):
+    """The end of a range that a keyword of `Interval` sets."""
+
+    side: _Side
+    offset: int
+    """What to add to the keyword's argument to get an inclusive bound."""
+
+
+_ENDPOINTS: Final = {
+    "ge": _Endpoint("low", offset=0),
+    "gt": _Endpoint("low", offset=1),
+    "le": _Endpoint("high", offset=0),
+    "lt": _Endpoint("high", offset=-1),
 }
-"""For each keyword, the end that it bounds and the offset that makes it inclusive."""
 _KEYWORDS: Final[dict[object, str]] = {Ge: "ge", Gt: "gt", Le: "le", Lt: "lt"}
 """The keyword of `Interval` for which each one-sided constraint stands."""
 
@@ -88,44 +100,6 @@ def field_bounds(
     if annotation is None:
         annotation = extractor.annotation_in_methods()
     return extractor.extract(annotation, field.type)
-
-
-def record_annotations(
-    spec: LoadedSpec, type_: Type, dependencies: Dependencies
-) -> Iterator[ast.expr]:
-    """Yield the annotations in this file that may give the records in `type_` their bounds."""
-    for record in (part for part in nested_types(type_) if isinstance(part, RecordType)):
-        for name, node in dependencies.classes.items():
-            cls = spec.file.namespace.get(name)
-            if spec.classes.get(record.name) is cls or _may_be_typed_dict_of(record, cls):
-                yield from (annotation for _, annotation in _declarations(node, dependencies))
-
-
-def _may_be_typed_dict_of(record: RecordType, cls: object) -> bool:
-    """Return whether `record` is a dict, and `cls` declares all its keys.
-
-    The type of `{"n": 0}` names no class, so every `TypedDict` with the key `n` counts.  A wrong
-    match can only refuse a spec.
-    """
-    declared_keys = {*getattr(cls, "__required_keys__", ()), *getattr(cls, "__optional_keys__", ())}
-    record_keys = {key for key, _ in record.fields}
-    return is_dict_record(record) and record_keys <= declared_keys
-
-
-def _declarations(cls: ast.ClassDef, dependencies: Dependencies) -> Iterator[tuple[str, ast.expr]]:
-    """Yield the annotations of a record class and its bases, each with its field.
-
-    Top-level classes and directly named bases suffice: `dependency_analysis` refuses (MC343) a
-    dependent class under an `if`, or one that inherits through an assignment like `Alias = Base`.
-    """
-    yield from field_annotations(cls)
-    for node in ast.walk(cls):
-        if isinstance(node, ast.AnnAssign) and isinstance(node.target, ast.Attribute):
-            yield node.target.attr, node.annotation
-    for name, base in dependencies.classes.items():
-        # A base is defined earlier.  The test also ends the recursion for `class A(A)`.
-        if base.lineno < cls.lineno and any(name in names_in(node) for node in cls.bases):
-            yield from _declarations(base, dependencies)
 
 
 @frozen
@@ -164,8 +138,8 @@ class _BoundsExtractor:
                 return self.extract(self.dependencies.aliases[name], type_)
             case ast.Name(id=name), RecordType() if name in self.dependencies.classes:
                 # The values may be of a subclass of the class that the annotation names.
-                cls = self._class_of(type_) or self.dependencies.classes[name]
-                return self._record_bounds(cls, type_)
+                cls = class_definition(self.spec, type_, self.dependencies)
+                return self._record_bounds(cls or self.dependencies.classes[name], type_)
             case ast.Subscript(value=head, slice=inner), _ if unqualified_name(head) == "Ghost":
                 return self.extract(inner, type_)
             case ast.Subscript(value=head, slice=ast.Tuple(elts=[base, *metadata])), _ if (
@@ -204,7 +178,7 @@ class _BoundsExtractor:
 
     def _implied_record_bounds(self, record: RecordType) -> Bounds:
         """Search the record's own class: the field may have no annotation, or name only a base."""
-        if cls := self._class_of(record):
+        if cls := class_definition(self.spec, record, self.dependencies):
             return self._record_bounds(cls, record)
         # The class of a `TypedDict` is unknown, so no candidate may be dependent.
         if is_dict_record(record):
@@ -212,15 +186,9 @@ class _BoundsExtractor:
         return self._attribute_bounds(record, annotations={})
 
     def _is_class(self, head: ast.expr) -> bool:
-        """Return whether `head` is no generic alias, which could add bounds to its arguments."""
+        """Return whether `head` is a plain class.  A generic alias could add bounds of its own."""
         is_alias = bool(get_args(evaluate_in(self.spec.file, head)))
         return not (is_alias or self.dependencies.parameters_in(head))
-
-    def _class_of(self, record: RecordType) -> ast.ClassDef | None:
-        """Return the definition of a record's class, if it is at the top level of the file."""
-        cls, namespace = self.spec.classes.get(record.name), self.spec.file.namespace
-        classes = self.dependencies.classes.values()
-        return next((node for node in classes if cls and namespace.get(node.name) is cls), None)
 
     def _require_concrete(self, type_: Type) -> None:
         """Refuse the field if a record in `type_`, which is no counter, has a dependent bound."""
@@ -244,7 +212,7 @@ class _BoundsExtractor:
     def _attribute_annotations(self, node: ast.ClassDef, type_: RecordType) -> dict[str, ast.expr]:
         """Return the annotations by attribute.  One in the class body overrides the rest."""
         annotations = dict(field_annotations(node))
-        declarations = [*_declarations(node, self.dependencies)]
+        declarations = [*attribute_declarations(node, self.dependencies)]
         for name, _ in type_.fields:
             if name in annotations:
                 continue
@@ -293,11 +261,14 @@ class _BoundsExtractor:
                 raise LoweringError(self._error(f"the bound on `{ast.unparse(base)}` {depends}"))
 
     def _interval_bounds(self, metadata: list[ast.expr]) -> IntBounds:
-        """Return the inclusive ends.  Each may be given once: the tighter of two may vary."""
+        """Return the inclusive ends.
+
+        Two bounds on the same end are refused, since the parameters may decide which is tighter.
+        """
         ends: dict[_Side, Expr] = {}
         arguments = [argument for item in metadata for argument in self._bound_arguments(item)]
         for keyword, node in arguments:
-            side, offset = _SIDES[keyword]
+            side, offset = _ENDPOINTS[keyword]
             bound = self.dependencies.arithmetic.lower(node)
             if bound is None or side in ends:
                 raise LoweringError(self._bound_error(node))
@@ -311,13 +282,13 @@ class _BoundsExtractor:
                 evaluate_in(self.spec.file, function) is Interval
             ):
                 for keyword in keywords:
-                    if keyword.arg not in _SIDES:
+                    if keyword.arg not in _ENDPOINTS:
                         raise LoweringError(self._bound_error(keyword))
                     yield keyword.arg, keyword.value
-            case ast.Call(func=function, args=[bound], keywords=[]) if side := _KEYWORDS.get(
+            case ast.Call(func=function, args=[bound], keywords=[]) if name := _KEYWORDS.get(
                 evaluate_in(self.spec.file, function)
             ):
-                yield side, bound
+                yield name, bound
             case _:
                 raise LoweringError(self._bound_error(node))
 
@@ -346,13 +317,3 @@ class _OutdatedExtractor(_BoundsExtractor):
     def _attribute_annotations(self, node: ast.ClassDef, type_: RecordType) -> dict[str, ast.expr]:
         del type_
         return dict(field_annotations(node))
-
-
-def field_annotations(node: ast.ClassDef) -> Iterator[tuple[str, ast.expr]]:
-    """Yield the name and annotation of each field that a class declares."""
-    for statement in node.body:
-        match statement:
-            case ast.AnnAssign(target=ast.Name(id=name), annotation=annotation):
-                yield name, annotation
-            case _:
-                pass
