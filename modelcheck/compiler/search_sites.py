@@ -20,8 +20,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple
 
-from modelcheck.compiler.checks.call_graph import CallGraph
-from modelcheck.compiler.checks.iteration_order import assigned_values, filling_iterables
+from modelcheck.compiler.checks.call_graph import CallGraph, assigned_values, filling_iterables
 from modelcheck.compiler.rewrites.insertion_order import fixed_key_sources
 from modelcheck.ir.expr import Expr, FieldRead, Items, Keys, Local, MapValues
 from modelcheck.ir.module import Module

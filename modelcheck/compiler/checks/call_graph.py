@@ -1,14 +1,14 @@
-"""The call graph of a spec: entry points and the functions reachable from them."""
+"""The call graph of a spec: the functions that entry points reach, and queries on their bodies."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import FieldPlace, Function, Place, root_place
-from modelcheck.ir.traversal import Node, callees_in, children, is_expr, walk_function
+from modelcheck.ir.stmt import Assign, FieldPlace, For, Function, LocalPlace, Place, root_place
+from modelcheck.ir.traversal import Node, callees_in, children, find_nodes, is_expr, walk_function
 from modelcheck.source.frozen import memoised
 
 
@@ -64,3 +64,19 @@ def top_level_expressions(function: Function) -> Iterator[Expr]:
             yield node
         else:
             pending += reversed(list(children(node)))
+
+
+def filling_iterables(local: str, code: Iterable[Node]) -> list[Expr]:
+    """Return the iterable of each loop in `code` that assigns or appends to a local."""
+    loops = find_nodes(For, *code)
+    return [loop.iterable for loop in loops if assigned_values(local, loop.body)]
+
+
+def assigned_values(local: str, code: Iterable[Node]) -> list[Expr]:
+    """Return the values that `code` assigns to a local."""
+    writes = find_nodes(Assign, *code)
+    return [
+        write.value
+        for write in writes
+        if isinstance(write.place, LocalPlace) and write.place.name == local
+    ]

@@ -21,13 +21,15 @@ Invariant: an operation observes the order of its operands unless `_LeakFinder.f
 missing case only keeps a spec from compiling.  A wrong one can give a false `holds`, so give each
 new case a near miss in `test_order_dependent_code_is_rejected`.
 
-`loop_commutativity.py` does the same for the bodies of `for` statements.
+`loop_commutativity.py` does the same for the bodies of `for` statements.  Both only decide what to
+reject, and `order_diagnostics.py` finds the collection to name in the message.
+
 Tests: `tests/unit/compiler/checks/test_checks_symmetry.py`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
@@ -35,8 +37,7 @@ from modelcheck.compiler.checks.call_graph import CallGraph, top_level_expressio
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.graph_search import depth_first
-from modelcheck.ir.iteration_order import has_defined_order, holds_unordered_list, is_marked
+from modelcheck.ir.iteration_order import has_defined_order, is_marked
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Assign, CallStmt, For, Function, KeyPlace, LocalPlace, Return
 from modelcheck.ir.traversal import (
@@ -45,19 +46,17 @@ from modelcheck.ir.traversal import (
     find_nodes,
     generator_targets,
     is_expr,
-    return_values,
     walk,
     walk_statements,
     walk_with_callees,
 )
-from modelcheck.ir.type_relations import try_element_type, unorderable_component
 from modelcheck.ir.values import Atom, scalars_in
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import depends_on_choice, may_choose, used_local_names
 from modelcheck.passes.fallible_searches import may_raise
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import memoised
-from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
     from modelcheck.compiler.checks.list_orders import ListOrders
@@ -72,6 +71,12 @@ class _Leak(NamedTuple):
 
     iterable: Expr
     span: Span
+
+    def diagnostic(self, function: Function) -> Diagnostic:
+        """Return MC186 for this leak, which is in `function`."""
+        from modelcheck.compiler.checks import order_diagnostics  # start-up time
+
+        return order_diagnostics.order_dependent_list(function, self.iterable, self.span)
 
 
 def check_order_independence(
@@ -98,7 +103,7 @@ def check_order_independence(
             problems += _find_problems(expr, orders, symmetric, order_ignored=id(expr) in consumed)
         for problem in problems:
             if isinstance(problem, _Leak):
-                diagnostics.append(_order_dependence(function, problem.iterable, problem.span))
+                diagnostics.append(problem.diagnostic(function))
             else:
                 diagnostics.append(problem)
     return tuple(dict.fromkeys(diagnostics))
@@ -115,9 +120,11 @@ def _find_problems(
 
 @memoised
 def _may_have_problems(expr: Expr) -> bool:
-    """Run the same checks in the least favourable context, so that the result suits any module.
+    """Return false if `expr` passes the checks in every module and context.
 
-    This only saves time: the checks follow each rewrite, which leaves most expressions as they are.
+    This is a cached filter that only saves time: the checks run again after each rewrite, which
+    leaves most expressions unchanged.  It assumes that the order is observed, and that every sort
+    is symmetric.
     """
     problems = _find_problems(expr, orders=None, symmetric=None, order_ignored=False)
     return next(problems, None) is not None
@@ -283,123 +290,6 @@ def _first_leak(expr: Expr, iterables: list[Expr]) -> Iterator[_Leak]:
             return
 
 
-# --- The origin and wording of a leak.
-
-
-def _order_dependence(function: Function, iterable: Expr, span: Span) -> checks.OrderDependentList:
-    """Return MC186, with the collection from which `iterable` has its lack of an order."""
-    source = _order_source(iterable, function.body)
-    collection, hint = as_unordered(source), ""
-    match source.type:
-        # The Python tier rejects a dependence on the order of a set, but keeps that of a dict.
-        case ty.SetType() if collection.is_sortable:
-            hint = "write `sorted(...)` around the set"
-        # No accelerator keeps the order of these.
-        case ty.MapType(frozen=True) | ty.BagType() if collection.is_sortable and _name(source):
-            hint = f"if any fixed order will do, take the keys from `sorted({_name(source)})`"
-        case ty.MapType() if (
-            isinstance(source, ex.Constant) and collection.is_sortable and (name := _name(source))
-        ):
-            hint = (
-                "a compiled dict constant loses its order, but a tuple keeps it: define "
-                f"`tuple({name})` or `tuple({name}.items())` at module level, and iterate over that"
-            )
-        case _:
-            pass
-    what = _describe_iterable(source)
-    return checks.OrderDependentList(what, hint, span=span, collection=collection)
-
-
-def as_unordered(iterable: Expr, loop: Span = NO_SPAN) -> checks.Unordered:
-    """Return what the help for a dependence on the order of `iterable` needs to know."""
-    element = try_element_type(_order_source(iterable).type) or ty.NONE
-    return checks.Unordered(
-        iterable.span, is_sortable=not unorderable_component(element), loop=loop
-    )
-
-
-class _Origin(NamedTuple):
-    """An expression without an order, and the body in which its locals are assigned."""
-
-    expr: Expr
-    body: tuple[Node, ...]
-
-
-def _order_source(iterable: Expr, body: tuple[Node, ...] = ()) -> Expr:
-    """Trace the lack of an order back to a collection, also through the locals of `body`.
-
-    For `voters` in the module's example, that is `self.voted`.  Only messages depend on it.
-    """
-    reached = depth_first([_Origin(iterable, body)], _origins, lambda origin: id(origin.expr))
-    return next((origin.expr for origin in reached if not _origins(origin)), iterable)
-
-
-def _origins(origin: _Origin) -> list[_Origin]:
-    """Return the unordered expressions from which one takes its items, from last to first."""
-    expr, body = origin
-    parts: Sequence[Expr] = ()
-    match expr:
-        case (
-            ex.Keys(part)
-            | ex.MapValues(part)
-            | ex.Items(part)
-            | ex.Convert(operand=part, type=ty.ListType())
-        ):
-            parts = [part]
-        case ex.ListComprehension(generators=generators):
-            parts = [generator.iterable for generator in generators]
-        case ex.Concat(left, right) | ex.Conditional(then=left, otherwise=right):
-            parts = [part for part in (left, right) if part.type != ty.NONE]
-        case ex.Narrow() | ex.Attribute() | ex.MakeRecord() if is_marked(expr.type):
-            parts = [*filter(holds_unordered_list, filter(is_expr, children(expr)))]
-        case ex.Call(callee) if is_marked(callee.result):
-            body = callee.body
-            parts = [*filter(holds_unordered_list, return_values(callee))]
-        case ex.Local(name) if is_marked(expr.type):
-            values = filter(holds_unordered_list, assigned_values(name, body))
-            parts = [*values, *filling_iterables(name, body)]
-        case _:
-            pass
-    return [_Origin(part, body) for part in reversed(parts) if not has_defined_order(part)]
-
-
-def filling_iterables(local: str, code: Iterable[Node]) -> list[Expr]:
-    """Return the iterable of each loop in `code` that assigns or appends to a local."""
-    loops = find_nodes(For, *code)
-    return [loop.iterable for loop in loops if assigned_values(local, loop.body)]
-
-
-def assigned_values(local: str, code: Iterable[Node]) -> list[Expr]:
-    """Return the values that `code` assigns to a local."""
-    writes = find_nodes(Assign, *code)
-    return [
-        write.value
-        for write in writes
-        if isinstance(write.place, LocalPlace) and write.place.name == local
-    ]
-
-
-def _name(collection: Expr) -> str:
-    """Return the user's name for a collection, or "" if it has none."""
-    match collection:
-        case ex.FieldRead(name):
-            return f"self.{name}"
-        case ex.Attribute(name=name) | ex.Local(name) | ex.Constant(name) if name.isidentifier():
-            return name
-        case _:
-            return ""
-
-
-def _describe_iterable(iterable: Expr) -> str:
-    source = _order_source(iterable)
-    if isinstance(source, ex.Domain):
-        return f"the symmetric sort `{source.of.name}`"
-    name = _name(source)
-    if isinstance(source.type, ty.SetType | ty.MapType | ty.BagType):
-        return f"`{name}`" if name else f"a {ty.show_type(source.type)}"
-    return f"the collection that fills `{name}`" if name else "a set, dict or symmetric sort"
-
-
 # --- Colliding keys (MC190).
 
 
@@ -417,8 +307,11 @@ def _check_key_collisions(expr: ex.MapComprehension) -> Iterator[Diagnostic]:
         is_dict_item = generator.unpack and isinstance(source, ex.Items)
         identifying = generator.targets[:1] if is_dict_item else generator.targets
         if not determined.issuperset(identifying):
-            what = _describe_iterable(generator.iterable)
-            yield checks.CollidingKeys(what, span=expr.key.span, collection=as_unordered(source))
+            from modelcheck.compiler.checks import order_diagnostics  # start-up time
+
+            what = order_diagnostics.describe_iterable(generator.iterable)
+            collection = order_diagnostics.as_unordered(source)
+            yield checks.CollidingKeys(what, span=expr.key.span, collection=collection)
             return
 
 
@@ -494,22 +387,29 @@ def _check_choices_in_unordered(expr: _Comprehension) -> Iterator[Diagnostic]:
     for generator in expr.generators:
         if has_defined_order(generator.iterable) or isinstance(generator.iterable, ex.Domain):
             continue
-        what = _describe_iterable(generator.iterable)
         # Leave out the first iterable.  It is evaluated once, so it may contain a choice.
         placeholder = ex.Local("the iterable", first.iterable.type)
         repeated = replace(expr, generators=(replace(first, iterable=placeholder), *rest))
         if chosen := [*find_nodes(ex.OneOf, repeated)]:
-            yield checks.ChoiceInUnordered(what, span=chosen[0].span)
+            yield _choice_diagnostic(generator.iterable, chosen[0].span)
         elif _has_rejected_helper_choice(repeated, first.iterable):
-            yield checks.ChoiceInUnordered(what, span=expr.span)
+            yield _choice_diagnostic(generator.iterable, expr.span)
         return
 
 
-def _has_rejected_helper_choice(repeated: _Comprehension, first_iterable: Expr) -> bool:
-    """Return whether a helper chooses for each element, in a way that is not compiled.
+def _choice_diagnostic(iterable: Expr, span: Span) -> Diagnostic:
+    from modelcheck.compiler.checks import order_diagnostics  # start-up time
 
-    Releases compile that if the first iterable chooses too, so there it is rejected only if it must
-    be: `test_a_helper_may_choose_in_a_chosen_set_unless_the_order_may_matter`.
+    return checks.ChoiceInUnordered(order_diagnostics.describe_iterable(iterable), span=span)
+
+
+def _has_rejected_helper_choice(repeated: _Comprehension, first_iterable: Expr) -> bool:
+    """Return whether to reject a comprehension because a helper that it calls has a `oneof`.
+
+    It normally is rejected.  But released versions compile it if the first iterable has a choice
+    too, as in `for x in oneof(sets)`.  To keep such specs compiled, that form is rejected only if
+    the order can change the outcome.
+    Test: `test_a_helper_may_choose_in_a_chosen_set_unless_the_order_may_matter`.
     """
     if may_choose(first_iterable):
         return _order_may_matter(repeated)

@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, TypeAlias
 from modelcheck.compiler.checks import update_patterns
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.dataflow import Exits, ForwardAnalysis
-from modelcheck.compiler.checks.iteration_order import as_unordered
 from modelcheck.compiler.lowering.core import access_paths
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -201,6 +200,12 @@ def _format_iterable(loop: st.For) -> str:
             return show_expr(iterable)
 
 
+def _iterated_collection(loop: st.For) -> checks.Unordered:
+    from modelcheck.compiler.checks import order_diagnostics  # start-up time
+
+    return order_diagnostics.as_unordered(loop.iterable, loop.span)
+
+
 def _check_early_exits(loop: st.For) -> Iterator[Diagnostic]:
     """Report `break` and `return`, except a side-effect-free return of one literal."""
     name = _format_iterable(loop)
@@ -209,7 +214,7 @@ def _check_early_exits(loop: st.For) -> Iterator[Diagnostic]:
             "break",
             name,
             span=break_statement.span,
-            collection=as_unordered(loop.iterable, loop.span),
+            collection=_iterated_collection(loop),
         )
     inner = [*walk(*loop.body)]
     returns = [node for node in inner if isinstance(node, st.Return)]
@@ -225,7 +230,7 @@ def _check_early_exits(loop: st.For) -> Iterator[Diagnostic]:
     if not has_one_result or writes or may_disable or any(map(may_choose, loop.body)):
         for return_ in returns:
             yield checks.UnorderedLoopEarlyExit(
-                "return", name, span=return_.span, collection=as_unordered(loop.iterable, loop.span)
+                "return", name, span=return_.span, collection=_iterated_collection(loop)
             )
 
 
@@ -369,7 +374,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                     root.name,
                     _format_iterable(loop),
                     span=span,
-                    collection=as_unordered(loop.iterable, loop.span),
+                    collection=_iterated_collection(loop),
                 )
                 self.diagnostics.append(written)
                 after.pop(key, None)
@@ -507,7 +512,7 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
                         root.name,
                         iterable,
                         span=span,
-                        collection=as_unordered(loop.iterable, loop.span),
+                        collection=_iterated_collection(loop),
                     )
                 )
 
