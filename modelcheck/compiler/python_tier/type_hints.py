@@ -30,7 +30,17 @@ from enum import Enum
 from functools import cached_property
 from itertools import permutations
 from numbers import Number, Real
-from typing import Annotated, Any, Final, ForwardRef, Literal, TypeVar, get_args, get_origin
+from typing import (
+    Annotated,
+    Any,
+    Final,
+    ForwardRef,
+    Literal,
+    NamedTuple,
+    TypeVar,
+    get_args,
+    get_origin,
+)
 
 from modelcheck.ir.values import frame_label
 from modelcheck.lang import Component, Spec
@@ -53,6 +63,18 @@ Variables = Mapping[object, TypeHint]
 """The hint for which each type variable stands."""
 
 
+class AnnotationScope(NamedTuple):
+    """Where an annotation is written, which gives its names their meaning."""
+
+    namespace: Mapping[str, object]
+    """The names with which its quoted parts are evaluated."""
+    variables: Variables
+    span: Span
+    """Where its warnings go: its own location if known, or else that of a use of its class."""
+    expanding: tuple[object, ...] = ()
+    """The enclosing annotations that are being expanded, to end a recursive definition."""
+
+
 class HintAnalyser:
     """Converts annotations; `namespace_of` gives the globals of a user module, or else `{}`.
 
@@ -67,8 +89,6 @@ class HintAnalyser:
         file: LoadedFile | None = None,
     ) -> None:
         self._file = file
-        self._span = NO_SPAN
-        """Where the current annotation is, for its warnings."""
         self._namespace_of = namespace_of
         self._extended_keys = {*map(self._keys, extended)}
         self._classes: dict[type, TypeHint] = {}
@@ -92,20 +112,17 @@ class HintAnalyser:
     ) -> TypeHint:
         """Return the hint of an annotation.  One that cannot be evaluated admits everything.
 
-        Quoted parts are evaluated in `namespace`.  Warnings are located at `span`, or else at the
-        enclosing annotation.  The result may be shared, so the caller must not change it.
+        Quoted parts are evaluated in `namespace`, and warnings are located at `span`.  The result
+        may be shared, so the caller must not change it.
         """
-        outer, self._span = self._span, span or self._span
-        hint = self._analyse(annotation, namespace, variables, expanding=())
-        self._span = outer
-        return hint
+        return self._analyse(annotation, AnnotationScope(namespace, variables, span or NO_SPAN))
 
     @cached_property
     def bounded_classes(self) -> dict[type, TypeHint]:
         """The record classes of the file that restrict an attribute, with their hints."""
         modules = self._file.local_modules() if self._file else ()
         hints = {
-            cls: self._class_hint(cls)
+            cls: self._class_hint(cls, NO_SPAN)
             for module in modules
             for cls in _classes_in(module.namespace)
             if not issubclass(cls, (Spec, Component, dict))
@@ -124,45 +141,43 @@ class HintAnalyser:
         is_open = any(map(_is_open, hint.walk()))
         return replace(hint, records=self.bounded_classes) if is_open else hint
 
-    def _analyse(
-        self,
-        annotation: PyObject,
-        namespace: Mapping[str, object],
-        variables: Variables,
-        expanding: tuple[object, ...],
-    ) -> TypeHint:
-        """Convert an annotation that occurs within the quoted annotations `expanding`."""
+    def _analyse(self, annotation: PyObject, scope: AnnotationScope) -> TypeHint:
+        """Convert an annotation by its outermost form.  A new form of annotation belongs here.
+
+        `Hints` in `conformance/mapping/interface.py` overrides this method, so every nested
+        annotation must pass through it.
+        """
         if isinstance(annotation, str | ForwardRef):
-            if annotation in expanding:  # a recursive alias
+            if annotation in scope.expanding:
                 return TypeHint()
-            expanding = (*expanding, annotation)
-        annotation = type_annotations.evaluate_annotation(annotation, namespace)
+            scope = scope._replace(expanding=(*scope.expanding, annotation))
+        annotation = type_annotations.evaluate_annotation(annotation, scope.namespace)
 
         def analyse(inner: PyObject) -> TypeHint:
-            return self._analyse(inner, namespace, variables, expanding)
+            return self._analyse(inner, scope)
 
         origin, arguments = get_origin(annotation), get_args(annotation)
         if isinstance(annotation, type_annotations.InvalidAnnotation):
             help_ = annotation.hint or UnevaluableAnnotation.instead
-            warning = UncheckedBound("this annotation", annotation.reason, help_, span=self._span)
+            warning = UncheckedBound("this annotation", annotation.reason, help_, span=scope.span)
             return TypeHint(warnings=(warning,))
         if annotation is Any:
             return TypeHint()
         if getattr(origin, "_name", None) in _QUALIFIERS:
             return analyse(arguments[0])
         if isinstance(annotation, TypeVar):
-            return variables.get(annotation) or TypeHint()
+            return scope.variables.get(annotation) or TypeHint()
         if isinstance(annotation, typing.NewType):
             return analyse(annotation.__supertype__)
         if origin is Annotated:
-            return self._with_metadata(analyse(arguments[0]), arguments[1:])
+            return self._with_metadata(analyse(arguments[0]), arguments[1:], scope.span)
         if origin is Literal:
             return TypeHint(literals=arguments)
         if origin is typing.Union or origin is types.UnionType:
             return self._union_hint(tuple(map(analyse, arguments)))
         if origin is tuple and ... not in arguments:
             return TypeHint(tuple, attributes={str(n): analyse(a) for n, a in enumerate(arguments)})
-        return self._generic_hint(annotation, analyse)
+        return self._generic_hint(annotation, scope)
 
     def _union_hint(self, options: tuple[TypeHint, ...]) -> TypeHint:
         """Return the hint of a union, and record in each `TypedDict` the keys of the others.
@@ -176,26 +191,40 @@ class HintAnalyser:
                 option.alternatives.append(other.keys)
         return TypeHint(options=options)
 
-    def _generic_hint(
-        self, annotation: PyObject, analyse: Callable[[PyObject], TypeHint]
-    ) -> TypeHint:
-        """Return the hint of a class with any type arguments, whose hints `analyse` returns."""
+    def _generic_hint(self, annotation: PyObject, scope: AnnotationScope) -> TypeHint:
+        """Return the hint of a class, with or without type arguments."""
         cls = types.NoneType if annotation is None else get_origin(annotation) or annotation
         if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
             return TypeHint()
-        items = tuple(analyse(argument) for argument in get_args(annotation) if argument is not ...)
-        hint = self._class_hint(cls)
-        # A generic record takes the bounds of its arguments; within itself, they are not tracked.
-        if any(item.has_bounds for item in items) and cls not in self._instantiating:
-            bound = dict(zip(type_annotations.type_variables(cls), items, strict=False))
-            self._instantiating.add(cls)
-            empty = replace(hint, attributes={}, items={})
-            hint = self._read_class(cls, empty, self._variables_by_class(cls, bound))
-            hint.items.update(self._inherited_items(cls, bound))
-            self._instantiating.remove(cls)
-        return replace(hint, arguments=items) if items and hint.keys is None else hint
+        arguments = tuple(
+            self._analyse(argument, scope)
+            for argument in get_args(annotation)
+            if argument is not ...
+        )
+        hint = self._class_hint(cls, scope.span)
+        if any(argument.has_bounds for argument in arguments) and cls not in self._instantiating:
+            hint = self._instantiate(cls, arguments, scope.span)
+        # The arguments of a `TypedDict` must not be taken for the key and value types of a dict.
+        is_typed_dict = hint.keys is not None
+        return replace(hint, arguments=arguments) if arguments and not is_typed_dict else hint
 
-    def _variables_by_class(self, cls: type, variables: Variables) -> dict[type, Variables]:
+    def _instantiate(self, cls: type, arguments: Iterable[TypeHint], span: Span) -> TypeHint:
+        """Return a new hint for a generic class, with `arguments` in place of its type variables.
+
+        In `Box[Small]`, the attribute `item: T` gets the bounds of `Small`.  Where `Box` mentions
+        itself, it gets the attributes of the shared hint, in which `T` admits everything.
+        """
+        variables = dict(zip(type_annotations.type_variables(cls), arguments, strict=False))
+        hint = replace(self._class_hint(cls, span), attributes={}, items={})
+        self._instantiating.add(cls)
+        self._read_class(cls, hint, variables, span)
+        hint.items.update(self._inherited_items(cls, variables, span))
+        self._instantiating.remove(cls)
+        return hint
+
+    def _variables_by_class(
+        self, cls: type, variables: Variables, span: Span
+    ) -> dict[type, Variables]:
         """Return what the type variables mean in `cls`, where they are given, and in each base.
 
         With `class Tagged(Box[int], Generic[T])`, the `T` of `Box` is `int` in any `Tagged[...]`.
@@ -208,12 +237,12 @@ class HintAnalyser:
             for alias in vars(subclass).get("__orig_bases__", ()):
                 base: PyObject = get_origin(alias)
                 arguments = get_args(alias)
-                hints = (self.analyse(each, namespace, given) for each in arguments)
+                hints = (self.analyse(argument, namespace, given, span) for argument in arguments)
                 own = dict(zip(type_annotations.type_variables(base), hints, strict=False))
                 by_class[base] = {**by_class.get(base, {}), **own}
         return by_class
 
-    def _inherited_items(self, cls: type, variables: Variables) -> dict[str, TypeHint]:
+    def _inherited_items(self, cls: type, variables: Variables, span: Span) -> dict[str, TypeHint]:
         """Return the items that a `TypedDict` inherits, with the type arguments of their bases.
 
         Its bases are not in its `__mro__`, so `_read_class` takes all its items for its own.
@@ -224,12 +253,12 @@ class HintAnalyser:
             base = getattr(alias, "__origin__", alias)
             items |= {
                 name: hint
-                for name, hint in self.analyse(alias, namespace, variables).items.items()
+                for name, hint in self.analyse(alias, namespace, variables, span).items.items()
                 if raw_annotations(cls)[name] == raw_annotations(base)[name]  # not redeclared
             }
         return items
 
-    def _with_metadata(self, hint: TypeHint, metadata: Iterable[object]) -> TypeHint:
+    def _with_metadata(self, hint: TypeHint, metadata: Iterable[object], span: Span) -> TypeHint:
         """Add each limit to the members that it fits, and a warning for each other restriction."""
         members, warnings = hint.members, list[Diagnostic]()
         for item, limit in type_annotations.read_metadata(metadata):
@@ -242,7 +271,7 @@ class HintAnalyser:
             else:
                 why = "unsupported for this type" if limit else "it is not a supported bound"
                 text = re.sub(r"<function (\S+) at \w+>| at 0x\w+", r"\1", repr(item))
-                warnings.append(UncheckedBound(f"`{text}`", why, span=self._span))
+                warnings.append(UncheckedBound(f"`{text}`", why, span=span))
         hint = replace(hint, options=tuple(members)) if hint.options else members[0]
         return replace(hint, warnings=(*hint.warnings, *warnings))
 
@@ -278,21 +307,27 @@ class HintAnalyser:
                 required.add(key)
         return frozenset(required), frozenset(items)
 
-    def _class_hint(self, cls: type) -> TypeHint:
-        if cls not in self._classes:
-            # Cached before its attributes are analysed, since they may mention the class.
-            is_dict = type_annotations.is_typed_dict(cls)
-            self._classes[cls] = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
-            if not issubclass(cls, Sort | Enum):
-                self._read_class(cls, self._classes[cls], self._variables_by_class(cls, {}))
-            if is_dict:
-                self._classes[cls].items.update(self._inherited_items(cls, {}))
-        return self._classes[cls]
+    def _class_hint(self, cls: type, span: Span) -> TypeHint:
+        """Return the shared hint of a class.  It is incomplete while that class is being read."""
+        if cls in self._classes:
+            return self._classes[cls]
+        is_dict = type_annotations.is_typed_dict(cls)
+        hint = TypeHint(dict, keys=self._keys(cls)) if is_dict else TypeHint(cls)
+        # Cache it before its attributes are analysed, since they may mention the class.
+        self._classes[cls] = hint
+        if not issubclass(cls, Sort | Enum):
+            self._read_class(cls, hint, {}, span)
+        if is_dict:
+            hint.items.update(self._inherited_items(cls, {}, span))
+        return hint
 
-    def _read_class(
-        self, cls: type, hint: TypeHint, by_class: Mapping[type, Variables]
-    ) -> TypeHint:
-        """Fill in the attributes or items of `hint`, and return it."""
+    def _read_class(self, cls: type, hint: TypeHint, given: Variables, span: Span) -> None:
+        """Fill in the attributes or items of `hint` in place, from `cls` and its bases.
+
+        `given` has the type arguments of `cls`.  `span` is where the class is used, which locates
+        the warnings of those annotations whose source is not available.
+        """
+        by_class = self._variables_by_class(cls, given, span)
         parts = hint.attributes if hint.keys is None else hint.items
         for base in reversed(cls.__mro__):
             if not (namespace := self._namespace_of(base.__module__)):
@@ -301,10 +336,12 @@ class HintAnalyser:
             body = self._file and find_class_body(base, self._file)
             spans = body.annotation_spans if body else {}
             for name, annotation in raw_annotations(base).items():
-                scope = type_annotations.annotation_scope(base, name, namespace)
+                names = type_annotations.annotation_scope(base, name, namespace)
                 # A `TypedDict` has copies of the items of its bases, which may be in other modules.
                 home = self._namespace_of(getattr(annotation, "__forward_module__", None) or "")
-                parts[name] = self.analyse(annotation, home or scope, variables, spans.get(name))
+                parts[name] = self.analyse(
+                    annotation, home or names, variables, spans.get(name, span)
+                )
             # An annotation such as `self.n: Small = 0` exists only in the source.  It counts if it
             # restricts the value, and never replaces a class-level annotation.
             if body and (constructor := body.definitions.get("__init__")):
@@ -312,7 +349,6 @@ class HintAnalyser:
                     own = self.analyse(store.annotation or Any, namespace, variables, store.span)
                     if _has_constraints(own):
                         parts.setdefault(store.name, own)
-        return hint
 
 
 def _classes_in(namespace: Mapping[str, object], prefix: str = "") -> Iterator[type]:

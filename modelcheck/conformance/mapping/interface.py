@@ -8,7 +8,7 @@ from dataclasses import field, replace
 from typing import Final, NamedTuple, NotRequired, Required, get_args, get_origin, is_typeddict
 
 from modelcheck.compiler.pipeline import LoadedSpec
-from modelcheck.compiler.python_tier.type_hints import HintAnalyser, Variables
+from modelcheck.compiler.python_tier.type_hints import AnnotationScope, HintAnalyser, Variables
 from modelcheck.conformance.mapping.conversion import NOT_REQUIRED
 from modelcheck.lang.lazy_annotations import raw_annotations, signature_of
 from modelcheck.lang.processes import processes_of
@@ -85,27 +85,21 @@ class Hints(HintAnalyser):
             if it.kind not in {it.VAR_POSITIONAL, it.VAR_KEYWORD}
         )
 
-    def _analyse(
-        self,
-        annotation: PyObject,
-        namespace: Mapping[str, object],
-        variables: Variables,
-        expanding: tuple[object, ...],
-    ) -> TypeHint:
-        evaluated = evaluate_annotation(annotation, namespace)
+    def _analyse(self, annotation: PyObject, scope: AnnotationScope) -> TypeHint:
+        evaluated = evaluate_annotation(annotation, scope.namespace)
         cls: PyObject = get_origin(evaluated) or evaluated
         if cls is Required or cls is NotRequired:
-            hint = self._analyse(get_args(evaluated)[0], namespace, variables, expanding)
+            hint = self._analyse(get_args(evaluated)[0], scope)
             return hint if cls is Required else replace(hint, limits=(NOT_REQUIRED,))
-        hint = super()._analyse(annotation, namespace, variables, expanding)
+        hint = super()._analyse(annotation, scope)
         is_generic = hint.cls is cls and hint.arguments and hint.attributes
-        if not (is_generic or is_typeddict(cls)) or cls in expanding:
+        if not (is_generic or is_typeddict(cls)) or cls in scope.expanding:
             return hint
         bound = dict(zip(getattr(cls, "__parameters__", ()), hint.arguments, strict=False))
-        inner = self._namespace_of(cls.__module__)
+        namespace = self._namespace_of(cls.__module__)
+        inner = AnnotationScope(namespace, bound, scope.span, (*scope.expanding, cls))
         attributes = {
-            name: self._analyse(declared, inner, bound, (*expanding, cls))
-            for name, declared in raw_annotations(cls).items()
+            name: self._analyse(declared, inner) for name, declared in raw_annotations(cls).items()
         }
         return replace(hint, cls=cls, attributes=hint.attributes | attributes)
 
