@@ -27,9 +27,10 @@ from collections import defaultdict
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import contextmanager
 from operator import itemgetter
-from types import FrameType
+from types import FrameType, FunctionType
 from typing import Final
 
+from modelcheck.compiler.python_tier.effects import last_name
 from modelcheck.compiler.python_tier.frame_inspection import (
     SourceIndex,
     value_of,
@@ -49,11 +50,12 @@ from modelcheck.compiler.python_tier.input_sources import (
     SOURCES,
     Source,
     indirect_uses,
-    mentions_seed,
-    sets_seed,
+    mentions,
     source_behind,
     source_of,
 )
+from modelcheck.compiler.python_tier.time_arguments import may_be_none
+from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
@@ -80,8 +82,14 @@ class InputGuard:
     `deferred` has the I/O that the lint `library_inputs` finds in the user's libraries, by
     `__file__` and line.  Each is an error only if its line runs.
 
-    One guard serves all steps and claims of the spec.  Its calls must not nest or overlap, since
-    `_refusal` and `_is_seeded` describe a single call.
+    One guard serves the whole spec, and is used in this order:
+
+    1. `declare.py` imports the spec again inside `watch_import`, which only looks for a seed.
+    2. During that import, each default of a field is computed inside `watch_default`.
+    3. Afterwards, steps and claims run through `call`.
+
+    Uses of `call` must not nest or overlap, since `_refusal`, `_is_seeded` and `_returned_none`
+    describe a single one.  All three methods end with `_finish`, which resets those attributes.
     """
 
     def __init__(
@@ -108,9 +116,7 @@ class InputGuard:
         `time.gmtime(self.stamp())` reads the clock only if `stamp` has returned `None`, and a
         profile function does not get the arguments of a C function.
         """
-        self._is_seeded_on_import = False
-        """Whether the import has so far left the shared generator with a fixed seed."""
-        self._may_seed = any(map(mentions_seed, modules))
+        self._import_seed = _ImportSeed(modules)
         # The profile function runs at every call and return, so use the cheaper one if it suffices.
         self._profile = self._on_any_event if deferred or self._indirect else self._on_event
 
@@ -131,17 +137,13 @@ class InputGuard:
         The `libraries` are imported already, so only their source can show a seed.
         """
         previous = sys.getprofile()
-        self._is_seeded_on_import = any(map(sets_seed, libraries))
-        if self._may_seed:  # Profiling slows the import down.
-            sys.setprofile(self._on_import_event)
+        self._import_seed.scan_libraries(libraries)
+        if self._import_seed.is_mentioned:  # Profiling slows the import down.
+            sys.setprofile(self._import_seed.on_event)
         try:
             yield
         finally:
             self._finish(previous)
-
-    def _on_import_event(self, frame: FrameType, event: str, callee: PyObject) -> None:
-        if event == "c_call" and callee == _SEED_IN_C:
-            self._is_seeded_on_import = frame.f_locals.get("a") is not None  # `Random.seed(a)`
 
     @contextmanager
     def watch_default(self, owners: list[str]) -> Generator[None]:
@@ -151,7 +153,7 @@ class InputGuard:
         around each class-level assignment, and around that of each global which one mentions.
         """
         previous = sys.getprofile()
-        self._is_seeded = self._is_seeded_on_import
+        self._is_seeded = self._import_seed.is_fixed
         sys.setprofile(None if self._classes.isdisjoint(owners) else self._profile)
         try:
             yield
@@ -232,7 +234,8 @@ class InputGuard:
 
     def _check_indirect_use(self, frame: FrameType, use: ast.expr) -> None:
         """Refuse a running function that mentions `now`, after `now = partial(time.time)`."""
-        is_in_function = use.lineno in map(itemgetter(2), frame.f_code.co_lines())
+        line_numbers = map(itemgetter(2), frame.f_code.co_lines())
+        is_in_function = use.lineno in line_numbers
         if is_in_function and (source := source_behind(value_of(use, variables(frame)))):
             self._refuse(call_diagnostic(self._file_of(frame), frame, use, source))
 
@@ -245,3 +248,55 @@ class InputGuard:
     def _file_of(self, frame: FrameType) -> SourceFile:
         path = frame.f_code.co_filename
         return self._files.get(path) or SourceFile(path, "".join(linecache.getlines(path)), path)
+
+
+# --- Seeds of the shared generator.
+
+
+class _ImportSeed:
+    """Tracks whether importing the spec gives the generator of `random` a fixed seed.
+
+    After `random.seed(1)`, a default such as `token = random.random()` is the same in every run, so
+    the guard accepts it.  That seed does not help a step, whose draw would depend on how many other
+    steps the search has run before it.
+
+    Test: `test_a_random_default_needs_a_seed_of_the_shared_generator`.
+    """
+
+    def __init__(self, modules: Sequence[UserModule]) -> None:
+        self.is_mentioned = any(mentions(module, "seed") for module in modules)
+        """Whether a module has the name `seed`.  If none has, the import is not profiled."""
+        self.is_fixed = False
+        """Whether the generator has a fixed seed at this point of the import."""
+
+    def scan_libraries(self, libraries: Sequence[UserModule]) -> None:
+        """Set the starting value of `is_fixed`, from the modules that will not run again."""
+        self.is_fixed = any(map(_sets_seed, libraries))
+
+    def on_event(self, frame: FrameType, event: str, callee: PyObject) -> None:
+        """Record each call of `random.seed`.  This is the profile function during the import."""
+        if event == "c_call" and callee == _SEED_IN_C:
+            self.is_fixed = frame.f_locals.get("a") is not None  # `Random.seed(a)`
+
+
+def _sets_seed(module: UserModule) -> bool:
+    """Return whether the top level of a module has `random.seed(SEED)`, or a wrapper's `seed(1)`.
+
+    This is for a library whose import the guard cannot watch.  It assumes, and does not check, that
+    a function called `seed` is such a wrapper, unless it is a generator's method or written in C.
+    """
+    for statement in reversed(module.tree.body):  # The last seed counts.
+        match statement:
+            case ast.Expr(ast.Call(function, [seed])) if _is_seeder(function, module):
+                return not may_be_none(seed, dict(module.namespace), {})
+            case _:
+                pass
+    return False
+
+
+def _is_seeder(function: ast.expr, module: UserModule) -> bool:
+    callee = value_of(function, module.namespace)
+    unbound = getattr(callee, "__func__", callee)
+    if unbound is random.Random.seed:
+        return callee == random.seed
+    return last_name(function) == "seed" and is_a(unbound, FunctionType)

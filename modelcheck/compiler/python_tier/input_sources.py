@@ -24,14 +24,12 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import date
 from functools import partial
-from types import BuiltinFunctionType, FunctionType, ModuleType
+from types import BuiltinFunctionType, ModuleType
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.python_tier.effects import last_name
-from modelcheck.compiler.python_tier.frame_inspection import value_of
 from modelcheck.compiler.python_tier.installed_sources import imported_packages
 from modelcheck.compiler.python_tier.observations import PLAIN_MODULES, unknown_imports
-from modelcheck.compiler.python_tier.time_arguments import may_be_none
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.lints.effects import CLOCK_FUNCTIONS, IS_CLOCK, IS_RANDOM
@@ -170,36 +168,13 @@ def may_reach_source(modules: Sequence[UserModule]) -> bool:
     )
 
 
-def mentions_seed(module: UserModule) -> bool:
-    """Return whether a module uses, imports or defines the name `seed`."""
-    return "seed" in map(_name_of, walk(module.tree))
+def mentions(module: UserModule, name: str) -> bool:
+    """Return whether a module uses, imports or defines a name."""
+    return name in map(_name_of, walk(module.tree))
 
 
 def _name_of(node: ast.AST) -> str:
     return getattr(node, "name", last_name(node))
-
-
-def sets_seed(module: UserModule) -> bool:
-    """Return whether the top level of a module has `random.seed(SEED)`, or a wrapper's `seed(1)`.
-
-    This is for a library whose import the guard cannot watch.  It assumes, and does not check, that
-    a function called `seed` is such a wrapper, unless it is a generator's method or written in C.
-    """
-    for statement in reversed(module.tree.body):  # The last seed counts.
-        match statement:
-            case ast.Expr(ast.Call(function, [seed])) if _is_seeder(function, module):
-                return not may_be_none(seed, dict(module.namespace), {})
-            case _:
-                pass
-    return False
-
-
-def _is_seeder(function: ast.expr, module: UserModule) -> bool:
-    callee = value_of(function, module.namespace)
-    unbound = getattr(callee, "__func__", callee)
-    if unbound is random.Random.seed:
-        return callee == random.seed
-    return last_name(function) == "seed" and is_a(unbound, FunctionType)
 
 
 def indirect_uses(modules: Iterable[UserModule]) -> dict[str, list[ast.expr]]:
