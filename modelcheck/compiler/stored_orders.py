@@ -9,7 +9,9 @@ bit n is set if the order of the dicts n levels inside it is stored.  If a spec 
 `self.votes[node]`, then `votes` has 0b10: the inner dicts keep their order, and the outer one does
 not.  An attribute of a record has a mask too, which is added wherever that record is stored.
 
-What happens at a set bit depends on the kind of dict:
+There are two rewrites.  `keep_insertion_order` lists dicts *by variable*: it changes the given
+fields, and optionally the locals.  `_TypeBasedRewrite` lists them *by type*, which also reaches
+nested dicts, but may list more than necessary.  What happens at a set bit depends on the dict:
 
     a field whose keys never change            nothing, since it has only one order
     a `Map` (`frozen`)                         nothing: only mutable dicts keep an order
@@ -96,35 +98,44 @@ def _fields_with_fixed_keys(module: Module) -> set[str]:
     return fixed
 
 
+class _OrderMasks:
+    """Looks up the tier's order masks by the names that fields and records have in the IR."""
+
+    def __init__(self, description: SpecDescription, classes: Mapping[str, type]) -> None:
+        self._description = description
+        self._classes = classes
+
+    def of_field(self, field_name: str) -> OrderMask:
+        # The field of a component has a dotted name, such as `network.messages`.
+        *path, attribute = field_name.split(".")
+        owner = self._description.root
+        for name in path:
+            owner = owner.components[name]
+        return OrderMask(self._description.order_mask(owner.cls, attribute), self._of_attribute)
+
+    def _of_attribute(self, record: str, attribute: str) -> int:
+        """Return the order mask that an attribute has wherever its record is stored."""
+        return self._description.order_mask(self._classes.get(record, tuple), attribute)
+
+
 class StoredOrders:
     """The dicts whose order is part of the tier's states, and the rewrites that keep just those."""
 
     def __init__(
         self, module: Typed, description: SpecDescription, classes: Mapping[str, type]
     ) -> None:
-        self._module, self._description, self._classes = module, description, classes
+        self._module = module
+        self._masks = _OrderMasks(description, classes)
         self._kept: list[_KeptOrder] = []
         fixed = _fields_with_fixed_keys(module)
         for field in module.fields:
             # This visits the field's type and those within it, each with its bit of the mask.
-            for part, is_stored in masked_types(field.type, self._field_mask(field.name)):
+            for part, is_stored in masked_types(field.type, self._masks.of_field(field.name)):
                 order = _KeptOrder(field, part)
                 if is_stored and not (order.is_whole_field and field.name in fixed):
                     self._kept.append(order)
         self.has_counter = any(isinstance(kept.type, ty.BagType) for kept in self._kept)
         """Whether the tier stores the order of a `Counter`, which no rewrite can keep."""
-
-    def _field_mask(self, field_name: str) -> OrderMask:
-        # The field of a component has a dotted name, such as `network.messages`.
-        *path, attribute = field_name.split(".")
-        owner = self._description.root
-        for name in path:
-            owner = owner.components[name]
-        return OrderMask(self._description.order_mask(owner.cls, attribute), self._attribute_mask)
-
-    def _attribute_mask(self, record: str, attribute: str) -> int:
-        """Return the order mask that an attribute has wherever its record is stored."""
-        return self._description.order_mask(self._classes.get(record, tuple), attribute)
 
     def _reject_dict_records(self) -> None:
         """Raise `SpecError` if the tier stores the order of a dict that is compiled as a record."""
@@ -137,6 +148,9 @@ class StoredOrders:
         """Yield the rewrites to try.  Later ones turn more dicts into lists, which are slower.
 
         Each starts from the same module, and raises `SpecError` when called if it does not apply.
+        Its result may still observe the order of an unlisted dict, so the caller must check that.
+        `accelerator._first_accepted_rewrite` takes the first result that observes none.
+
         Raises: `SpecError`, before it yields any, if the order of a dict record is stored.
         """
         self._reject_dict_records()
@@ -150,20 +164,34 @@ class StoredOrders:
 
         # By type: list the stored dicts, and then more and more of the iterated ones.
         nodes = list(CallGraph().all_nodes(with_all_claim_bodies(module)))
+        by_type = _TypeBasedRewrite(module, self._masks, nodes)
         stored_types = [kept.type for kept in stored]
         if stored_types:
-            yield partial(self._list_by_type, stored_types, nodes)
+            yield partial(by_type.apply, stored_types)
         iterated = [node.operand for node in nodes if isinstance(node, VIEWS)]
         iterated_non_fields = [table for table in iterated if not isinstance(table, FieldRead)]
         for tables in (iterated_non_fields, iterated):
             seeds = stored_types + [table.type for table in tables]
-            yield partial(self._list_by_type, seeds, nodes)
+            yield partial(by_type.apply, seeds)
 
-    def _list_by_type(self, seeds: Sequence[ty.Type], nodes: Sequence[Node]) -> Typed:
-        """List the dicts of these types, and of all types from or to which they may flow."""
+
+class _TypeBasedRewrite:
+    """Turns all dicts of certain types into lists of pairs, wherever they occur in a module."""
+
+    def __init__(self, module: Typed, masks: _OrderMasks, all_nodes: Sequence[Node]) -> None:
+        self._module = module
+        self._masks = masks
+        self._nodes = all_nodes
+        """The nodes of all steps and claims of `module`, and of their callees."""
+
+    def apply(self, seeds: Sequence[ty.Type]) -> Typed:
+        """List the dicts of these types, and of all types from or to which they may flow.
+
+        Raises: `SpecError` if one of those dicts cannot be listed.
+        """
         module = self._module
-        lister = self._lister_for(seeds, nodes)
-        self._reject_unlistable(lister, nodes)
+        lister = self._lister_for(seeds)
+        self._reject_unlistable(lister)
         # Sorting is written in terms of dicts, so it is added before they become lists.
         with_sorting = partial(self._with_sorting, lister)
         actions = tuple(
@@ -171,14 +199,14 @@ class StoredOrders:
         )
         return lister.visit(Typed(replace(module, init=with_sorting(module.init), actions=actions)))
 
-    def _lister_for(self, seeds: Sequence[ty.Type], nodes: Sequence[Node]) -> DictLister:
+    def _lister_for(self, seeds: Sequence[ty.Type]) -> DictLister:
         """Return the rewriter that lists the dict types connected with `seeds` by assignability.
 
         Both sides of an assignment need the same representation.  To list a type needlessly adds no
         states, because `_with_sorting` removes the orders that the tier lacks.
         """
         module = self._module
-        types = {getattr(node, "type", ty.NONE) for node in (*nodes, *module.fields)}
+        types = {getattr(node, "type", ty.NONE) for node in (*self._nodes, *module.fields)}
         tables = {_shape(table) for type_ in types for table in find_types(ty.MapType, type_)}
 
         def related(table: ty.Type) -> list[ty.Type]:
@@ -200,14 +228,14 @@ class StoredOrders:
 
         return DictLister(is_chosen)
 
-    def _reject_unlistable(self, lister: DictLister, nodes: Sequence[Node]) -> None:
+    def _reject_unlistable(self, lister: DictLister) -> None:
         """Raise `SpecError` if a listed dict cannot be stored, or may get the wrong order."""
         module = self._module
         for field in module.fields:
             if not can_list_state(replace(module, fields=(field,)), lister):
                 hint = "keep it out of tuples, frozen records and unions with a list"
                 raise SpecError(UnknownOrder(f"a dict in `{field.name}`", hint, span=field.span))
-        for node in nodes:
+        for node in self._nodes:
             if _may_swap_insertions(node, lister):
                 what = "a `defaultdict` that one statement reads at two keys"
                 hint = "read each key in a statement of its own"
@@ -223,7 +251,7 @@ class StoredOrders:
         for name, type_ in block_effects(step.body).fields.items():
             place = FieldPlace(name, type_, span=step.span)
             value = read_variable(place)
-            sorted_value = lister.sort_dicts(value, self._field_mask(name))
+            sorted_value = lister.sort_dicts(value, self._masks.of_field(name))
             if sorted_value is not value:  # With nothing to sort, it returns its argument.
                 sorting.append(Assign(place, sorted_value, span=step.span))
         body = expand_statements(
