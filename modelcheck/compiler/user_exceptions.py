@@ -40,12 +40,12 @@ Tests: `test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier` and
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Generator, Iterator, Mapping
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from itertools import count
-from typing import Final
+from typing import Final, NamedTuple
 
 from modelcheck.compiler.lowering.core import dispatch
 from modelcheck.compiler.lowering.core.context import Block, LoweringContext, LoweringError
@@ -64,8 +64,18 @@ from modelcheck.loader.syntax.traversal import of_type, walk
 from modelcheck.source.span import Span
 
 _MAX_SPLITS: Final = 512  # each conditional `raise` may double the code after it
-_Handlers = dict[Span, Callable[[Body], Body]]
-"""By the span of a `raise`: what builds its replacement, given its block up to and including it."""
+
+
+class _Raise(NamedTuple):
+    """One copy of a lowered `raise` statement."""
+
+    failure: st.Fail
+    attributes: tuple[tuple[str, st.LocalPlace], ...] = ()
+    """The name of each saved attribute of the exception, with the local that holds it."""
+
+
+_Handlers = dict[Span, Callable[[_Raise], Body]]
+"""By the span of a `raise`: the function that builds the replacement for each copy of it."""
 
 
 def lower_user_try(
@@ -87,91 +97,106 @@ def lower_user_try(
     otherwise: Body = ()
     if falls_through:
         otherwise, falls_through = dispatch.lower_block(node.orelse, scope)
-    exits = _Exits(node, scope, before)
-    exits.add(is_reachable=falls_through)
-
-    handlers: _Handlers = {}
-    for handler, classes in caught.items():
-        # The first handler that matches takes a `raise`.
-        spans = [
-            span
-            for span in raises
-            if span not in handlers and issubclass(scope.context.raised[span], classes)
-        ]
-        lower_copy = partial(exits.lower_handler, handler, classes[0])
-        handlers |= dict.fromkeys(spans, lower_copy)
-        if not (spans or handler.name):
-            exits.infer_types_of_unreachable(handler, classes[0])
-    # This lowers the copies of the handlers, so only then does `exits` have all paths.
-    body = _with_handlers(body, handlers, otherwise, splits=count())
-    return body, exits.join()
+    lowering = _HandlerLowering(node, caught, scope, before)
+    return lowering.insert_handlers(body, raises, otherwise, falls_through=falls_through)
 
 
-class _Exits:
-    """The paths out of a `try`: one through its `else`, and one through each copy of a handler.
+class _HandlerLowering:
+    """Lowers a copy of a handler for each `raise`, and merges the paths out of one `try`.
 
     A *flow state* is what a scope knows at one point: which locals are assigned, and which types
     are narrowed.  Each copy of a handler starts from the flow state before the `try`, so none sees
-    that of another.  `join` sets the final one.
+    that of another.
     """
 
-    def __init__(self, node: ast.Try, scope: Scope, before: flow.FlowState) -> None:
+    def __init__(
+        self,
+        node: ast.Try,
+        caught: Mapping[ast.ExceptHandler, tuple[type, ...]],
+        scope: Scope,
+        before: flow.FlowState,
+    ) -> None:
         self._node = node
+        self._caught = caught
         self._scope = scope
         self._before = before
         self._ends: list[tuple[flow.FlowState, bool]] = []
+        """The flow state at the end of each path so far, and whether control can get there."""
 
-    def add(self, *, is_reachable: bool) -> None:
+    def insert_handlers(
+        self, body: Body, raises: Collection[Span], otherwise: Body, *, falls_through: bool
+    ) -> Block:
+        """Return the whole `try`, and leave the scope with the facts that hold after every path.
+
+        Requires: `body` and its `else` block, `otherwise`, have just been lowered.  The scope and
+        `falls_through` thus describe the end of the path on which nothing is raised.
+        """
+        self._end_path(is_reachable=falls_through)
+        handlers = self._match_handlers(raises)
+        # This calls `_lower_handler` for each copy of a `raise`, which records the other paths.
+        body = _with_handlers(body, handlers, otherwise, splits=count())
+        flow.restore_flow_state(self._scope, flow.merge_flow_states(self._ends, self._before))
+        return body, any(is_reachable for _, is_reachable in self._ends)
+
+    def _match_handlers(self, raises: Collection[Span]) -> _Handlers:
+        """Give each `raise` to the first handler of its class.  Others are for an outer `try`."""
+        handlers: _Handlers = {}
+        for handler, classes in self._caught.items():
+            spans = [
+                span
+                for span in raises
+                if span not in handlers and issubclass(self._scope.context.raised[span], classes)
+            ]
+            handlers |= dict.fromkeys(spans, partial(self._lower_handler, handler, classes[0]))
+            if not (spans or handler.name):
+                self._infer_types_of_unreachable(handler, classes[0])
+        return handlers
+
+    def _end_path(self, *, is_reachable: bool) -> None:
         """Record the scope's current flow state as the end of a path."""
         self._ends.append((flow.save_flow_state(self._scope), is_reachable))
 
-    def lower_handler(self, handler: ast.ExceptHandler, cls: type, raising: Body) -> Body:
-        """Lower a copy of `handler` for the `raise` that ends `raising`, and add its path."""
+    def _lower_handler(self, handler: ast.ExceptHandler, cls: type, raised: _Raise) -> Body:
+        """Lower a copy of `handler` to take the place of `raised`, and record its end."""
         scope = self._scope
         # Any part of the body may have run, so keep only the facts that it cannot change.
         flow.restore_flow_state(scope, self._before)
         flow.invalidate_narrowing(self._node, scope)
         scope.invalidate_field_narrowing()
-        with _bound_exception(handler, cls, raising, scope) as stores:
+        with _bound_exception(handler, cls, raised, scope) as stores:
             block, falls_through = dispatch.lower_block(handler.body, scope)
-        self.add(is_reachable=falls_through)
+        self._end_path(is_reachable=falls_through)
         return (*stores, *block)
 
-    def infer_types_of_unreachable(self, handler: ast.ExceptHandler, cls: type) -> None:
+    def _infer_types_of_unreachable(self, handler: ast.ExceptHandler, cls: type) -> None:
         """Lower a handler that no `raise` reaches, and drop its code.
 
         If it suspends a process, only lowering it infers the types of the locals saved there.
         """
-        raise_without_attributes = (st.Fail(why=""),)
-        self.lower_handler(handler, cls, raise_without_attributes)
-
-    def join(self) -> bool:
-        """Give the scope what holds after every path; return whether one falls through."""
-        flow.restore_flow_state(self._scope, flow.merge_flow_states(self._ends, self._before))
-        return any(is_reachable for _, is_reachable in self._ends)
+        self._lower_handler(handler, cls, _Raise(st.Fail(why="")))
 
 
 @contextmanager
 def _bound_exception(
-    handler: ast.ExceptHandler, cls: type, raising: Body, scope: Scope
+    handler: ast.ExceptHandler, cls: type, raised: _Raise, scope: Scope
 ) -> Generator[Body]:
     """Give `e.attribute` and a bare `raise` their meaning while the body of `handler` is lowered.
 
     Yield the assignments such as `e.delay = raised.delay`, which must run before that body.
     """
     name = handler.name or ""
-    # The class only words diagnostics.  The entry stays, so that a later use of the name gets one.
+    # Only diagnostics use the class.  The entry is not removed afterwards, so that a use of the
+    # name after the handler is reported too.
     scope.exceptions[name] = cls
     attributes: dict[str, ast.expr] = {}
-    # These are the assignments to `raised.*` with which `raising` ends, before its `Fail`.
-    for attribute, local in saved_attributes(raising):
+    for attribute, local in raised.attributes:
         scope.declare(local.name, local.type)
         attributes[attribute] = ast.copy_location(ast.Name(local.name), handler)
     stores = bind_exception(name, attributes if name else {}, scope)
     # A bare `raise` repeats the `Fail`.  It is refused if the handler may have handlers of its own,
     # so there is never an outer value of `reraise` to restore.
     has_handlers = bool(of_type(walk(handler), ast.Try, ast.With))
-    scope.reraise = () if has_handlers else raising[-1:]
+    scope.reraise = () if has_handlers else (raised.failure,)
     try:
         yield stores
     finally:
@@ -259,8 +284,8 @@ def _raise_after_loop(
     return (*before, replace(loop, body=body), *after)
 
 
-def _replace_by(*statements: st.Stmt) -> Callable[[Body], Body]:
-    return lambda _raising: statements
+def _replace_by(*statements: st.Stmt) -> Callable[[_Raise], Body]:
+    return lambda _raised: statements
 
 
 def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body, splits: Iterator[int]) -> Body:
@@ -273,8 +298,8 @@ def _with_handlers(body: Body, handlers: _Handlers, otherwise: Body, splits: Ite
     for index, statement in enumerate(body):
         match statement:
             case st.Fail(span=span) if span in handlers:
-                raising = body[: index + 1]
-                replacement = handlers[span](raising)
+                attributes = tuple(saved_attributes(body[: index + 1]))
+                replacement = handlers[span](_Raise(statement, attributes))
                 return (*body[:index], *replacement)
             case st.Fail() | st.Return() | st.Break() | st.Continue():
                 return body[: index + 1]
