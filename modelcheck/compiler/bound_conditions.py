@@ -22,7 +22,7 @@ and to their comparison in `tests/differential/constructs/test_bounds_matrix.py`
 from __future__ import annotations
 
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from math import ceil, floor
 from typing import Final
 
@@ -71,7 +71,7 @@ class ConditionBuilder:
             return
         # Several members of a union hint may have this type.  The value must satisfy one of them.
         options = [option for option in hint.members if self._describes(option, value.type)]
-        cases = [[*self._own_tests(value, option, depth)] for option in options or [_ANY]]
+        cases = [[*self._non_union_tests(value, option, depth)] for option in options or [_ANY]]
         if len(cases) == 1:
             yield from cases[0]
         elif all(cases):  # A member without tests admits every value.
@@ -107,43 +107,37 @@ class ConditionBuilder:
             case _:
                 return False
 
-    def _own_tests(self, value: Expr, hint: TypeHint, depth: int) -> Iterator[Expr]:
+    def _non_union_tests(self, value: Expr, hint: TypeHint, depth: int) -> Iterator[Expr]:
         """Yield the conjuncts of `tests` where neither the type nor the hint is a union."""
-        span, type_ = value.span, value.type
-        match type_:
+        match type_ := value.type:
             case ty.IntType(low, high):
                 yield from _integer_tests(value, hint.number_limits, low, high)
-                if hint.literals is not None and not type_.is_literal:
-                    numbers = frozenset(number for number in hint.literals if type(number) is int)
-                    if low is None or high is None or not numbers.issuperset(range(low, high + 1)):
-                        allowed = ex.Literal(numbers, ty.SetType(ty.INT, frozen=True), span=span)
-                        yield ex.Membership(value, allowed, span=span)
-            case ty.BoolType() | ty.EnumType():
-                # There are few values, so ask `bounds.py` about each and exclude those that it
-                # rejects.
-                constants = enumerate_type(type_)
-                objects: PyObject = constants
-                if type(type_) is ty.EnumType:
-                    objects = self.classes[type_.name]
-                for constant, obj in zip(constants, objects, strict=True):
-                    if not is_within_bounds(obj, hint):
-                        yield compare(value, "!=", ex.Literal(constant, type_, span=span))
-            case ty.RecordType(name, fields):
-                # The length of a tuple or dict record is fixed, so a bound on it is decided here.
-                # `fields` stands in for a value of that length.  A dataclass (`by_class`) has none.
-                has_length = ty.is_dict_record(type_) or not type_.by_class
-                if has_length and not is_within_bounds(fields, TypeHint(limits=hint.limits)):
-                    yield _FALSE
-                cls = self.classes.get(name, tuple)
-                # The actual class comes first, since `hint` may name only a base class, or none.
-                record_hint = self._records.get(cls, hint)
-                for key, part_type in fields:
-                    part_hint = (record_hint.attributes_of(cls) | record_hint.items).get(key, _ANY)
-                    yield from self.tests(
-                        ex.Attribute(value, key, part_type, span=span), part_hint, depth
-                    )
+                yield from _literal_tests(value, type_, hint)
+            case ty.BoolType() | ty.StrType():  # A `StrType` is an `EnumType` without a class.
+                yield from _exclusions(value, hint, enumerate_type(type_))
+            case ty.EnumType(name):
+                yield from _exclusions(value, hint, self.classes[name])
+            case ty.RecordType():
+                yield from self._record_tests(value, type_, hint, depth)
             case _:
                 yield from self._collection_tests(value, hint, depth)
+
+    def _record_tests(
+        self, value: Expr, type_: ty.RecordType, hint: TypeHint, depth: int
+    ) -> Iterator[Expr]:
+        """Yield the tests of a dataclass, tuple or `TypedDict`, and of each of its fields."""
+        # The length of a tuple or dict record is fixed, so a bound on it is decided here.
+        # `fields` stands in for a value of that length.  A dataclass (`by_class`) has no length.
+        has_length = ty.is_dict_record(type_) or not type_.by_class
+        if has_length and not is_within_bounds(type_.fields, TypeHint(limits=hint.limits)):
+            yield _FALSE
+        cls = self.classes.get(type_.name, tuple)
+        # Prefer the hint of the actual class, since `hint` may name only a base class, or none.
+        record_hint = self._records.get(cls, hint)
+        field_hints = record_hint.attributes_of(cls) | record_hint.items
+        for name, field_type in type_.fields:
+            field = ex.Attribute(value, name, field_type, span=value.span)
+            yield from self.tests(field, field_hints.get(name, _ANY), depth)
 
     def _collection_tests(self, value: Expr, hint: TypeHint, depth: int) -> Iterator[Expr]:
         """Yield the tests of a collection's size and contents; none for any other value."""
@@ -151,15 +145,12 @@ class ConditionBuilder:
         # The elements of a dict are its keys.  A missing type argument admits everything.
         element_hint, value_hint, *_ = (*hint.arguments, _ANY, _ANY)
 
-        def for_all(items: Expr, inner: TypeHint, *, of_values: bool = False) -> Iterator[Expr]:
-            """Yield the test of all `items` or, with `of_values`, of `value[item]` for each."""
+        def for_all(
+            items: Expr, inner: TypeHint, select: Callable[[Expr], Expr] = lambda item: item
+        ) -> Iterator[Expr]:
+            """Yield the test that `select(item)` is within `inner` for all `items`."""
             item, generator = bind(f"the item {depth}", items)
-            part: Expr = item
-            if of_values and isinstance(type_, ty.MapType):
-                part = ex.Lookup(value, item, type_.value, span=span)
-            elif of_values and isinstance(type_, ty.BagType):
-                part = ex.CountOf(value, item, ty.IntType(1, type_.max_count), span=span)
-            if tests := [*self.tests(part, inner, depth + 1)]:
+            if tests := [*self.tests(select(item), inner, depth + 1)]:
                 body = conjunction(tests, span)
                 yield ex.Quantified(ex.Quantifier.ALL, body, (generator,), span=span)
 
@@ -172,19 +163,45 @@ class ConditionBuilder:
                 if kind is ty.ListKind.ORDERED_DICT:  # It is stored as a list of pairs.
                     element_hint = TypeHint(tuple, attributes={"0": element_hint, "1": value_hint})
                 yield from for_all(value, element_hint)
-            case ty.MapType(key):
+            case ty.MapType(key, value=value_type):
                 keys = ex.Keys(value, ty.IterableType(key, ordered=False), span=span)
                 yield from _integer_tests(size(value), hint.length_limits, low=0, high=None)
                 yield from for_all(keys, element_hint)
-                yield from for_all(keys, value_hint, of_values=True)
+                yield from for_all(
+                    keys, value_hint, lambda item: ex.Lookup(value, item, value_type, span=span)
+                )
             case ty.BagType(element):
                 # The length of a `Counter` is the number of its distinct elements.
                 elements = ex.Convert(value, ty.SetType(element), span=span)
                 yield from _integer_tests(size(elements), hint.length_limits, low=0, high=None)
                 yield from for_all(value, element_hint)
-                yield from for_all(value, hint.counts, of_values=True)
+                count_type = ty.IntType(1, type_.max_count)
+                yield from for_all(
+                    value, hint.counts, lambda item: ex.CountOf(value, item, count_type, span=span)
+                )
             case _:
                 pass
+
+
+def _exclusions(value: Expr, hint: TypeHint, objects: PyObject) -> Iterator[Expr]:
+    """Yield `value != c` for each Boolean, string or enum constant that `bounds.py` rejects.
+
+    `objects` yields the Python object of each constant, in the order of `enumerate_type`.
+    """
+    for constant, obj in zip(enumerate_type(value.type), objects, strict=True):
+        if not is_within_bounds(obj, hint):
+            yield compare(value, "!=", ex.Literal(constant, value.type, span=value.span))
+
+
+def _literal_tests(value: Expr, type_: ty.IntType, hint: TypeHint) -> Iterator[Expr]:
+    """Yield `value in {1, 3}` for `Literal[1, 3]`, unless the integer type implies it."""
+    if hint.literals is None or type_.is_literal:
+        return
+    numbers = frozenset(number for number in hint.literals if type(number) is int)
+    low, high = type_.low, type_.high
+    if low is None or high is None or not numbers.issuperset(range(low, high + 1)):
+        allowed = ex.Literal(numbers, ty.SetType(ty.INT, frozen=True), span=value.span)
+        yield ex.Membership(value, allowed, span=value.span)
 
 
 def _integer_tests(
