@@ -189,9 +189,12 @@ def _resolve_aliases(
             break
         if by_keys and not _request_object_fallback(inference):
             break
-        from modelcheck.compiler.references.propagation import resolve_references  # start-up time
+        from modelcheck.compiler.references import key_propagation, propagation  # start-up time
 
-        resolved = resolve_references(original, by_keys=by_keys)
+        if by_keys:
+            resolved = key_propagation.resolve_references_by_keys(original)
+        else:
+            resolved = propagation.resolve_references(original)
         # Discard a result in which an expression writes a field, which the IR forbids.
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved

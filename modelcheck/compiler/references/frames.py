@@ -42,7 +42,7 @@ from modelcheck.compiler.references.frame_slots import (
     keyed_steps,
     narrowed,
 )
-from modelcheck.compiler.references.propagation import resolve_references
+from modelcheck.compiler.references.key_propagation import resolve_references_by_keys
 from modelcheck.compiler.rewrites.function_map import map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -140,7 +140,7 @@ class _Round:
         # at_pay(None if cart is None else cart)
         prepared = _expand_module(loading, self._prepare_store)
         # at_pay(None if False else self.carts[name])
-        resolved = resolve_references(prepared, by_keys=True)
+        resolved = resolve_references_by_keys(prepared)
         # at_pay(ref__carts(name))
         finished = _expand_module(resolved, self._finish_store)
         return _RoundResult(finished, self._stored_paths, self._owning_slots)

@@ -1,8 +1,9 @@
 """Decide at run time whether two places are the same, by comparing their keys.
 
 Compiled values have no address, so `is` between objects cannot be evaluated as it stands.  It is
-lowered to a call without an *answer* (`builders.identity_test`).  `propagation.py` replaces locals
-by the *places* of their objects, such as `self.lamps[key]`, and then has the answer filled in here:
+lowered to a call without an *answer* (`builders.identity_test`).  `key_propagation.py` replaces
+locals by the *places* of their objects, such as `self.lamps[key]`, and then calls
+`resolve_identity_tests` to fill in the answer:
 
     lamp = self.lamps[key]
     lamp is self.lamps[n]      ->      key % len(self.lamps) == n % len(self.lamps)

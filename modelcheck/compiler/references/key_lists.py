@@ -8,7 +8,7 @@ object.  A list of keys does, because it names the object's *place* in the state
 
 `as_key_list` splits the list into `keys` and an *element*, `self.pool[key]`.  Its *view* is the
 comprehension that rebuilds it, `[self.pool[key] for key in keys]`, for code that only reads it.
-`propagation.py` saves the keys in a local, and `must_alias.py` tracks how long they stay valid.
+`key_propagation.py` saves the keys in a local, and `must_alias.py` tracks how long they stay valid.
 
 Invariant: the view has the same objects as the original list, in the same order, and `keys` raises
 if the original does.  The element is evaluated again at each use, so it must be *stable*: its keys

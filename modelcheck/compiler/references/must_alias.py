@@ -19,7 +19,7 @@ becomes the only owner.  The functions that take `out` append these statements t
 A write that is `in_place`, such as `append`, mutates the object at its place.  Any other write
 *rebinds* the place to another object.
 
-A temporary list of objects is `Listed`: its keys are saved, and its *view* rebuilds it from them.
+For a `TemporaryList` of objects, their keys are saved, and its *view* rebuilds it from those.
 
     due = [self.jobs[k] for k in ks]    the view is `[self.jobs[k] for k in keys]`
     due[0].runs += 1                    becomes `self.jobs[keys[0]].runs += 1`
@@ -56,7 +56,7 @@ from modelcheck.passes.simplify import FALSE, TRUE
 from modelcheck.source.frozen import frozen
 
 
-class Fact(Enum):
+class Status(Enum):
     """What is known of a local that has no place.
 
     The constants let `substitute` decide a later test, such as `if job is None`.
@@ -70,10 +70,10 @@ class Fact(Enum):
     AMBIGUOUS = "its place depends on the path"
 
 
-CONSTANTS: Final[Mapping[Expr, Fact]] = {
-    ex.Literal(None, NONE): Fact.IS_NONE,
-    TRUE: Fact.IS_TRUE,
-    FALSE: Fact.IS_FALSE,
+CONSTANTS: Final[Mapping[Expr, Status]] = {
+    ex.Literal(None, NONE): Status.IS_NONE,
+    TRUE: Status.IS_TRUE,
+    FALSE: Status.IS_FALSE,
 }
 
 
@@ -88,7 +88,7 @@ class Reference:
 
 
 @frozen
-class Listed:
+class TemporaryList:
     """A local is a temporary list of `items`, whose keys are in another local."""
 
     items: key_lists.KeyList
@@ -117,18 +117,21 @@ class Listed:
         return any(access_paths.may_rebind(write, place) for place in places)
 
     def refresh(self) -> Body:
-        """Return what gives the local the current values, unless that would cut off an alias."""
+        """Return the assignment that rebuilds the list from the current values of its objects.
+
+        An escaped list gets none, since its aliases would still name the old list.
+        """
         binding = st.Assign(self.local, self.items.view(), span=self.local.span)
         return () if self.has_escaped else (binding,)
 
 
-_Known: TypeAlias = Reference | Listed | Fact
-Env: TypeAlias = Mapping[str, _Known]
+Fact: TypeAlias = Reference | TemporaryList | Status
+Env: TypeAlias = Mapping[str, Fact]
 """The facts by the name of their local.  An `Env` is never changed in place."""
 
 
-def list_facts(env: Env) -> list[Listed]:
-    return [fact for fact in env.values() if isinstance(fact, Listed)]
+def list_facts(env: Env) -> list[TemporaryList]:
+    return [fact for fact in env.values() if isinstance(fact, TemporaryList)]
 
 
 def without(env: Env, names: set[str]) -> Env:
@@ -272,11 +275,11 @@ def redirect_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
 # --- Joins.
 
 
-def is_same_fact(left: _Known | None, right: _Known | None) -> bool:
+def is_same_fact(left: Fact | None, right: Fact | None) -> bool:
     if isinstance(left, Reference) and isinstance(right, Reference):
         is_same_type = is_assignable(left.type, right.type) and is_assignable(right.type, left.type)
         return is_same_type and access_paths.is_same_place(left.place, right.place)
-    # Two `Listed` facts agree only if both paths have inherited the same one unchanged.
+    # Two `TemporaryList` facts agree only if both paths have inherited the same one unchanged.
     return left is right
 
 
@@ -287,11 +290,11 @@ def join(ends: list[Env | None]) -> Env | None:
     more of it than a constant.
     """
     reached = [end for end in ends if end is not None]
-    joined: dict[str, _Known] = {}
+    joined: dict[str, Fact] = {}
     for name in dict.fromkeys(name for facts in reached for name in facts):
         first, *others = (facts.get(name) for facts in reached)
         if first is not None and all(is_same_fact(first, other) for other in others):
             joined[name] = first
         elif any(fact not in {None, *CONSTANTS.values()} for fact in (first, *others)):
-            joined[name] = Fact.AMBIGUOUS
+            joined[name] = Status.AMBIGUOUS
     return joined if reached else None

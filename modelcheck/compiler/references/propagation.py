@@ -1,123 +1,137 @@
 """Copy propagation of references: replace a local by the place that holds its object.
 
+A *place* is a variable, or an attribute or item of a place.  Compiled code copies objects, so a
+write through a local reaches the state only if it is redirected to the place:
+
     job = self.jobs[self.current]             key = self.current
     job.runs += 1                    ->       job = self.jobs[key]
                                               self.jobs[key].runs += 1
 
-Every rewrite preserves the meaning under CPython's reference semantics, and none is required: a
-local whose place is unknown stays as it is.  The alias analysis then decides whether value
-semantics gives the same result.  Where paths disagree on a local's place, the code after the join
-is duplicated into them (tail duplication).
+`Propagator` walks a function forwards with the facts of `must_alias.py`, such as "`job` is at
+`self.jobs[key]`".  If two paths give a local different places, the code after their join is copied
+into both (tail duplication).  `key_propagation.py` extends the pass for the specs that need more.
 
-The second attempt, `_KeyPropagator`, also follows temporary lists, and compares keys at run time.
+Every rewrite must preserve the meaning that the code has in CPython, but it is always safe to skip
+one.  `value_semantics.py` runs the alias analysis on the result, and does not compile a spec in
+which a copy could still be told from the original.
+
+Temporaries are numbered in the order of their creation, including those of discarded rewrites.
+Changing that order changes the IR, by whose digest stored results are found.
+
+Tests: `tests/differential/constructs/test_references.py`, where
+`test_generated_actions_follow_cpython_or_are_not_compiled` compares the results with CPython's.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import Final, TypeGuard, cast
+from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.checks.update_patterns import key_path
-from modelcheck.compiler.lowering.core import access_paths, builders, effects
+from modelcheck.compiler.lowering.core import access_paths, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
-from modelcheck.compiler.references import identity, key_lists, must_alias, selection, variables
+from modelcheck.compiler.references import must_alias, selection, variables
 from modelcheck.compiler.references.inlining import Body, inline_call
 from modelcheck.compiler.references.must_alias import (
     Env,
-    Fact,
-    Listed,
     Reference,
+    Status,
+    TemporaryList,
     invalidate,
     refresh,
 )
 from modelcheck.compiler.references.substitution import (
-    as_view,
     substitute,
     substitute_assignment,
     substitute_target,
 )
-from modelcheck.compiler.rewrites.function_map import map_body, map_functions
+from modelcheck.compiler.rewrites.function_map import map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import expand_statements, replace_children, walk
+from modelcheck.ir.traversal import expand_statements, walk
 from modelcheck.ir.type_relations import union_members
-from modelcheck.ir.types import NONE, IntType, ListKind, ListType, Type, is_mutable
+from modelcheck.ir.types import NONE, IntType, Type, is_mutable
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.simplify import FALSE, TRUE
 from modelcheck.source.frozen import memoised
 
 _MAX_DUPLICATIONS: Final = 64
-"""The most tail duplications in one function, which bounds its growth."""
+"""The most duplications of code in one function, which bounds its growth."""
 
-_FORGOTTEN: Final = ex.Literal(None, NONE)
-"""Assigned to a reference that is bound again before its next use; it emits nothing."""
+
+def resolve_references(module: Typed) -> Typed:
+    """Return a module with the same meaning in CPython, and as few aliases as possible."""
+    return map_functions(module, _propagate)
+
+
+def _propagate(function: st.Function) -> st.Function:
+    return Propagator(function).run() if needs_propagation(function) else function
+
+
+def needs_propagation(function: st.Function) -> bool:
+    """Return whether a function assigns a field, or can tell an object from a copy."""
+    assigns_field = any(
+        isinstance(write.place, st.FieldPlace) for write in access_paths.writes(function.body)
+    )
+    return assigns_field or _observes_sharing(function.body)
+
+
+class Rewritten(NamedTuple):
+    """The result of rewriting some statements."""
+
+    body: Body
+    env: Env | None
+    """The facts after them, or `None` if control never reaches their end."""
+
+
+class _RewrittenLoop(NamedTuple):
+    refreshes: list[Stmt]
+    """Assignments that update each local whose fact does not survive the loop."""
+    loop: st.For
+    env: Env | None
+
+    def preceded_by(self, prelude: list[Stmt]) -> Rewritten:
+        return Rewritten((*prelude, *self.refreshes, self.loop), self.env)
+
+
+class Continuation(NamedTuple):
+    """The code that follows a statement.  It has not been rewritten yet."""
+
+    rest: Body
+    """The later statements of the same block."""
+    tail: Body | None
+    """All that runs after that block, or `None` inside a loop, which may repeat."""
+
+    def until_return(self) -> Body | None:
+        """Return all that runs after the statement, or `None` inside a loop."""
+        return None if self.tail is None else (*self.rest, *self.tail)
 
 
 @dataclass
 class _LoopExits:
+    """The facts at each `break` and `continue` found so far in the innermost loop."""
+
     breaks: list[Env] = field(default_factory=list[Env])
     continues: list[Env] = field(default_factory=list[Env])
 
 
-def resolve_references(module: Typed, *, by_keys: bool = False) -> Typed:
-    """Return a module with the same meaning in CPython, and as few aliases as possible."""
-    return map_functions(module, _propagate_keys if by_keys else _propagate)
+class Propagator:
+    """Rewrites one function.
 
+    `_block` first offers each statement to `_expand`, and starts again on its replacement, if any.
+    Otherwise the statement goes to `_branch`, to `_loop`, or to `_simple` and from there to
+    `_assign`.  Of these, `key_propagation.py` overrides all but `_block` and `_branch`.
 
-def _propagate_keys(function: st.Function) -> st.Function:
-    propagator = _KeyPropagator(function)
-    function = _propagate(function, propagator)
-    views = [
-        x for x in access_paths.writes(function.body) if (x.place, x.value) in propagator.views
-    ]
-    function = replace(function, body=_without_dead_copies(function.body, views))
-    return map_body(function, lambda node: identity.resolve_identity_tests(node, propagator.names))
+    In every method, `env` has the facts before the statement.  A method that takes `out` appends
+    the statements that it emits to that list.
+    """
 
-
-def _propagate(function: st.Function, propagator: _Propagator | None = None) -> st.Function:
-    """Return `function` with its aliases replaced by places, where those are known."""
-    assigns_field = any(
-        isinstance(write.place, st.FieldPlace) for write in access_paths.writes(function.body)
-    )
-    if not assigns_field and not _mutates(function.body):
-        return function
-    tail = (st.Return(None, span=function.span),) if function.result is None else ()
-    propagator = propagator or _Propagator(function)
-    body, _ = propagator.block(function.body, {}, tail)
-    return replace(function, body=_without_dead_copies(body, propagator.copies))
-
-
-def _without_dead_copies(body: Body, copies: list[st.Assign]) -> Body:
-    """Return `body` without those of `copies`, which cannot raise, whose local is never used."""
-    nodes = [*walk(*body)] if copies else []
-    used = {node.name for node in nodes if isinstance(node, ex.Local)}
-    used.update(st.root_place(node).name for node in nodes if isinstance(node, st.KeyPlace))
-    dead = {id(copy) for copy in copies if st.root_place(copy.place).name not in used}
-
-    return expand_statements(body, lambda statement: [] if id(statement) in dead else [statement])
-
-
-def _mutates(body: Body) -> bool:
-    """Return whether the statements can tell an object from a copy."""
-    return any(map(_statement_mutates, body))
-
-
-@memoised
-def _statement_mutates(statement: Stmt) -> bool:
-    return any(
-        isinstance(node, st.CallStmt)
-        or effects.is_identity_test(node)
-        or (isinstance(node, st.Assign) and (node.in_place or isinstance(node.place, st.KeyPlace)))
-        for node in walk(statement)
-    )
-
-
-class _Propagator:
     def __init__(self, function: st.Function) -> None:
+        self._function = function
         self.names = variables.NameSupply(function)
         self.exits = _LoopExits()
         self.duplications = 0
@@ -132,6 +146,17 @@ class _Propagator:
         self._substitutions: dict[int, tuple[st.Assign, Env, st.Assign]] = {}
         """By identity, each assignment with the facts and the result of its last substitution."""
 
+    def run(self) -> st.Function:
+        """Return the function with its aliases replaced by places, where those are known."""
+        function = self._function
+        tail = (st.Return(None, span=function.span),) if function.result is None else ()
+        body = self._block(function.body, {}, tail).body
+        return replace(function, body=without_dead_copies(body, self.copies))
+
+    @property
+    def _can_duplicate(self) -> bool:
+        return self.duplications < _MAX_DUPLICATIONS
+
     def _substituted(self, write: st.Assign, env: Env) -> st.Assign:
         """Memoise `substitute_assignment`, which each possible expansion needs."""
         _, last_env, result = self._substitutions.get(id(write), (write, None, write))
@@ -140,48 +165,59 @@ class _Propagator:
             self._substitutions[id(write)] = write, env, result
         return result
 
-    def block(self, body: Body, env: Env, tail: Body | None) -> tuple[Body, Env | None]:
-        """Return the rewritten statements, and the facts after them if they can fall through.
-
-        `tail` is all that runs after them, up to a `return`; `None` inside a loop.
-        """
-        result: list[Stmt] = []
+    def _block(self, body: Body, env: Env, tail: Body | None) -> Rewritten:
+        """Rewrite a block, and drop its unreachable end.  `tail` is as in `Continuation`."""
+        out: list[Stmt] = []
         current: Env | None = env
         while body and current is not None:
             statement, body = body[0], body[1:]
-            after = None if tail is None else (*body, *tail)
-            if expansion := self._expand(statement, body, current, after):
+            following = Continuation(body, tail)
+            if expansion := self._expand(statement, current, following):
                 body = (*expansion, *body)
             elif isinstance(statement, st.If | st.For):
-                current, body = self._compound(statement, body, current, tail, result)
+                rewritten, body = self._compound(statement, current, following)
+                out += rewritten.body
+                current = rewritten.env
             else:
-                current = self._simple(statement, current, result)
-        return tuple(result), current
+                current = self._simple(statement, current, out)
+        return Rewritten(tuple(out), current)
 
-    def _expand(self, statement: Stmt, rest: Body, env: Env, tail: Body | None) -> Body | None:
-        """Return simpler statements that mean `statement`, if there are any."""
-        if (inlined := inline_call(statement, self.names, tail)) is not None:
-            # An empty result would mean "no expansion", so an empty `if` stands for it.
-            return inlined or (st.If(TRUE, (), (), span=statement.span),)
+    # --- Expansion into simpler statements.
+
+    def _expand(self, statement: Stmt, env: Env, following: Continuation) -> Body | None:
+        """Return simpler statements that mean `statement`, if there are any.
+
+        They are expanded in turn, so a rule must not apply again to its own result.
+        """
+        later = following.until_return()
+        if (inlined := inline_call(statement, self.names, later)) is not None:
+            return inlined or _no_op(statement)
         if isinstance(statement, st.If):
             test = substitute(statement.test, env)
             if test in {TRUE, FALSE} and (statement.then or statement.otherwise):
                 taken = statement.then if test == TRUE else statement.otherwise
-                return taken or (st.If(TRUE, (), (), span=statement.span),)
+                return taken or _no_op(statement)
         if not isinstance(statement, st.Assign) or statement.is_move:
             return None
-        if rest and isinstance(rest[0], st.Assign):
-            read = self._substituted(statement, env)
-            later = variables.local_names(rest[:1])
-            is_own = isinstance(read.place, st.LocalPlace) and read.place.name in later
-            if not is_own and (
-                moved := selection.as_move(read, self._substituted(rest[0], env), self.names)
-            ):
-                return moved
-        is_needed = _mutates(rest if tail is None else tail) or tail is None
+        if moved := self._as_move(statement, following.rest, env):
+            return moved
+        is_needed = later is None or _observes_sharing(later)
         return selection.split_selection(statement, self.names) if is_needed else None
 
+    def _as_move(self, statement: st.Assign, rest: Body, env: Env) -> Body | None:
+        """Mark `job = self.jobs[k]` as a move if the next statement is like `del self.jobs[k]`."""
+        if not rest or not isinstance(rest[0], st.Assign):
+            return None
+        read = self._substituted(statement, env)
+        used_next = variables.local_names(rest[:1])
+        if isinstance(read.place, st.LocalPlace) and read.place.name in used_next:
+            return None
+        return selection.as_move(read, self._substituted(rest[0], env), self.names)
+
+    # --- Statements without a block.
+
     def _simple(self, statement: Stmt, env: Env, out: list[Stmt]) -> Env | None:
+        """Emit a statement; return the facts after it, or `None` if it never falls through."""
         match statement:
             case st.Assign():
                 return self._assign(self._substituted(statement, env), statement, env, out)
@@ -204,6 +240,7 @@ class _Propagator:
         return None if ends or statement == st.Require(FALSE) else env
 
     def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
+        """Emit `write`, which is `original` after substitution, and return the facts after it."""
         place, value = write.place, write.value
         if write.is_move:
             return must_alias.emit_move(write, env, out)
@@ -211,23 +248,31 @@ class _Propagator:
         source = access_paths.as_place(value) if is_object and not write.in_place else None
         is_alias = isinstance(place, st.LocalPlace) or _is_reference(original.value, env)
         if source is not None and is_alias and access_paths.is_same_place(source, place):
-            return env  # it stores an object where it is already
-        if isinstance(place, st.LocalPlace) and not write.in_place:
-            if source is not None and place.name not in variables.local_names([source]):
-                source = self._capture_keys(source, out)
-                env = invalidate(write, env, out)
-                binding = replace(write, value=must_alias.read_as(source, value.type))
-                out.append(binding)
-                if _is_reference(original.value, env) and "." not in place.name:
-                    self.copies.append(binding)  # a refinement mapping's result has a dot
-                return {**env, place.name: Reference(source, value.type, place)}
-            env = invalidate(write, env, out)
-            out.append(write)
-            constant = must_alias.CONSTANTS.get(value) if isinstance(value, ex.Literal) else None
-            return env if constant is None else {**env, place.name: constant}
+            return env  # It stores an object where it is already.
+        if not isinstance(place, st.LocalPlace) or write.in_place:
+            return self._store(write, env, out)
+        if source is None or place.name in variables.local_names([source]):
+            return _bind_value(place, write, env, out)
+
+        # The local becomes a reference, as in `job = self.jobs[k]`.
+        source = self._capture_keys(source, out)
+        env = invalidate(write, env, out)
+        binding = replace(write, value=must_alias.read_as(source, value.type))
+        out.append(binding)
+        # This asks again, since the write may have invalidated the copied reference.
+        if _is_reference(original.value, env) and not may_be_mapping_result(place):
+            self.copies.append(binding)
+        return {**env, place.name: Reference(source, value.type, place)}
+
+    def _store(self, write: st.Assign, env: Env, out: list[Stmt]) -> Env:
+        """Emit a write that does not rebind a local.
+
+        If `job` owns its object, `self.jobs[k] = job` makes it a reference to `self.jobs[k]`, and
+        `self.queue.append(job)` makes it one to `self.queue[-1]`.
+        """
         stored = _stored_local(write, env)
         if stored is not None and not may_choose(write):
-            write = replace(write, place=self._capture_keys(place, out))
+            write = replace(write, place=self._capture_keys(write.place, out))
         after = invalidate(write, env, out)
         out.append(write)
         if stored is None or not _has_stable_keys(write.place):
@@ -253,66 +298,67 @@ class _Propagator:
             key = self.names.save(key, "key", out)
         return replace(place, base=base, key=key)
 
+    # --- Branches and loops.
+
     def _compound(
-        self, statement: st.If | st.For, rest: Body, env: Env, tail: Body | None, out: list[Stmt]
-    ) -> tuple[Env | None, Body]:
-        """Rewrite an `if` or a loop; return the facts after it and the statements still to do."""
-        after = None if tail is None else (*rest, *tail)
-        exits = len(self.exits.breaks), len(self.exits.continues)
+        self, statement: st.If | st.For, env: Env, following: Continuation
+    ) -> tuple[Rewritten, Body]:
+        """Rewrite an `if` or a loop, and redo it with tail duplication if that may help.
+
+        Also return what is left of `following.rest`, which is nothing if it has moved into an `if`.
+        """
+        rest, later = following.rest, following.until_return()
+        break_count, continue_count = len(self.exits.breaks), len(self.exits.continues)
         if isinstance(statement, st.If):
-            rewritten, end = self._branch(statement, env, after)
+            rewritten = self._branch(statement, env, later)
         else:
-            rewritten, end = self._loop(statement, env)
-        ambiguous = {name for name, fact in (end or {}).items() if fact is Fact.AMBIGUOUS}
-        ambiguous -= {name for name, fact in env.items() if fact is Fact.AMBIGUOUS}
-        has_budget = self.duplications < _MAX_DUPLICATIONS
-        if (
-            has_budget
-            and ambiguous  # or else there is no need to walk the rest
-            and ambiguous & variables.local_names(rest)
-            and (_mutates(rest) or _mutates((statement,)))
-        ):
-            self.duplications += 1
-            if isinstance(statement, st.If):
-                # The first attempt has recorded the jumps of these branches already.
-                del self.exits.breaks[exits[0] :], self.exits.continues[exits[1] :]
-                then, otherwise = (*statement.then, *rest), (*statement.otherwise, *rest)
-                duplicated = replace(statement, then=then, otherwise=otherwise)
-                (rewritten, end), rest = self._branch(duplicated, env, tail), ()
-            elif after is not None:
-                body = replace_breaks(statement.body, lambda _: after)
-                rewritten, end = self._loop(replace(statement, body=body), env)
-        out += rewritten
-        return end, rest
+            rewritten = self._loop(statement, env)
+        ambiguous = _ambiguous_locals(rewritten.env or {}) - _ambiguous_locals(env)
+        if not self._can_duplicate or not _needs_places(ambiguous, statement, rest):
+            return rewritten, rest
 
-    def _branch(self, statement: st.If, env: Env, tail: Body | None) -> tuple[Body, Env | None]:
+        self.duplications += 1
+        if isinstance(statement, st.If):
+            # Forget the jumps that the discarded rewrite has recorded.
+            del self.exits.breaks[break_count:], self.exits.continues[continue_count:]
+            then, otherwise = (*statement.then, *rest), (*statement.otherwise, *rest)
+            duplicated = replace(statement, then=then, otherwise=otherwise)
+            return self._branch(duplicated, env, following.tail), ()
+        if later is not None:
+            # Each `break` becomes the rest of the function, so its path never joins the others.
+            body = replace_breaks(statement.body, lambda _: later)
+            rewritten = self._loop(replace(statement, body=body), env)
+        return rewritten, rest
+
+    def _branch(self, statement: st.If, env: Env, tail: Body | None) -> Rewritten:
         test = substitute(statement.test, env)
-        then, first = self.block(statement.then, env, tail)
-        otherwise, second = self.block(statement.otherwise, env, tail)
-        is_empty = test == TRUE and not then and not otherwise
-        rewritten = () if is_empty else (st.If(test, then, otherwise, span=statement.span),)
-        return rewritten, must_alias.join([first, second])
+        then = self._block(statement.then, env, tail)
+        otherwise = self._block(statement.otherwise, env, tail)
+        is_no_op = test == TRUE and not then.body and not otherwise.body
+        body = () if is_no_op else (st.If(test, then.body, otherwise.body, span=statement.span),)
+        return Rewritten(body, must_alias.join([then.env, otherwise.env]))
 
-    def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
-        loop = replace(loop, iterable=substitute(loop.iterable, env))
-        if _mutates(loop.body):
+    def _loop(self, loop: st.For, env: Env) -> Rewritten:
+        """Rewrite a loop.  If possible, iterate over keys, which gives its variable a place."""
+        iterable = substitute(loop.iterable, env)
+        loop = replace(loop, iterable=iterable)
+        if _observes_sharing(loop.body):
             prelude: list[Stmt] = []
-            captured = loop
-            if (place := access_paths.as_place(loop.iterable)) and _holds_object(
-                loop.iterable.type
-            ):
-                iterable = must_alias.read_as(
-                    self._capture_keys(place, prelude), loop.iterable.type
-                )
-                captured = replace(loop, iterable=iterable)
-            if keyed := selection.loop_over_keys(captured, self.names):
-                rewritten, end = self._iterate(keyed.loop, env)
-                if selection.keeps_elements(keyed, cast("st.For", rewritten[-1]).body):
-                    return (*prelude, *rewritten), end
-        return self._iterate(loop, env)
+            if (place := access_paths.as_place(iterable)) and _holds_object(iterable.type):
+                iterable = must_alias.read_as(self._capture_keys(place, prelude), iterable.type)
+            if keyed := selection.loop_over_keys(replace(loop, iterable=iterable), self.names):
+                rewritten = self._iterate(keyed.loop, env)
+                # Only the rewritten body shows which places the loop writes.
+                if selection.keeps_elements(keyed, rewritten.loop.body):
+                    return rewritten.preceded_by(prelude)
+        return self._iterate(loop, env).preceded_by([])
 
-    def _iterate(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
-        """Rewrite a loop's body with the facts that every iteration preserves."""
+    def _iterate(self, loop: st.For, env: Env) -> _RewrittenLoop:
+        """Rewrite a loop's body with the facts that every iteration preserves.
+
+        `head` starts with the facts before the loop.  Each round drops those that the body does not
+        preserve, so it reaches a fixed point.
+        """
         outer, head = self.exits, env
         for name in loop.targets:
             head = invalidate(
@@ -320,7 +366,7 @@ class _Propagator:
             )
         while True:
             self.exits = _LoopExits()
-            body, end = self.block(loop.body, head, None)
+            body, end = self._block(loop.body, head, None)
             ends = [facts for facts in (end, *self.exits.continues) if facts is not None]
             kept = {
                 name: fact
@@ -337,161 +383,65 @@ class _Propagator:
             if name not in head and isinstance(fact, Reference)
         ]
         for name, fact in env.items():
-            if name not in head and isinstance(fact, Listed):
+            if name not in head and isinstance(fact, TemporaryList):
                 refreshed += fact.refresh()
-        return (*refreshed, replace(loop, body=body)), must_alias.join([head, *breaks])
+        after = must_alias.join([head, *breaks])
+        return _RewrittenLoop(refreshed, replace(loop, body=body), after)
 
 
-class _KeyPropagator(_Propagator):
-    """Also follows temporary lists, and references whose entry a write may replace or remove.
-
-    A list's local is still assigned, so its fact can be dropped at any point: the alias analysis
-    then judges the remaining uses.
-    """
-
-    def __init__(self, function: st.Function) -> None:
-        super().__init__(function)
-        self.views: list[tuple[st.Place, Expr]] = []
-        """The temporary lists, each with the view that rebuilds it and cannot raise."""
-
-    def _expand(self, statement: Stmt, rest: Body, env: Env, tail: Body | None) -> Body | None:
-        expansion = self._hoist_call(statement)
-        if not expansion and isinstance(statement, st.Assign):
-            write = self._substituted(statement, env)
-            references = {name: x for name, x in env.items() if isinstance(x, Reference)}
-            live = variables.local_names(rest if tail is None else tail) if references else ()
-            held = [x for name, x in references.items() if name in live]
-            expansion = next(filter(None, (self._split_on_keys(write, x) for x in held)), None)
-            if isinstance(write.place, st.LocalPlace) and not write.in_place:
-                expansion = key_lists.select_by_key(write, self.names)
-                source = access_paths.as_place(write.value)
-                if source and any(_may_be_same(source, fact.place) for fact in held):
-                    return None  # not a move yet: a removal that follows is split first
-        return expansion or super()._expand(statement, rest, env, tail)
-
-    def _hoist_call(self, statement: Stmt) -> Body | None:
-        """Move a call that lists objects to a statement of its own, where it can be inlined."""
-        if not isinstance(statement, st.For | st.Assign):
-            return None
-        value = statement.iterable if isinstance(statement, st.For) else statement.value
-        call = key_lists.leading_call(value)
-        if call is None or (call is value and isinstance(statement, st.Assign)):
-            return None
-        # `min` and `sorted` repeat their operand, but two calls in the source must remain two.
-        is_repeated = any(node == call and node.span != call.span for node in walk(value))
-        if is_repeated or variables.bound_names(value) & variables.local_names([call]):
-            return None
-        out: list[Stmt] = []
-        rewritten = variables.replace_nodes(value, {call: self.names.save(call, "items", out)})
-        return (*out, replace_children(statement, lambda x: rewritten if x is value else x))
-
-    def _split_on_keys(self, write: st.Assign, held: Reference) -> Body | None:
-        """Return `write`, with a test of whether it takes the object of `held` out of its place."""
-        place, out = held.place, list[Stmt]()
-        if not isinstance(place, st.KeyPlace) or not access_paths.may_rebind(write, place):
-            return None
-        if may_choose(write) or self.duplications >= _MAX_DUPLICATIONS:
-            return None
-        forget = st.Assign(held.local, _FORGOTTEN)
-        index = identity.position(place, place.key)
-        match write.value:
-            case _ if not write.in_place:
-                target = write.place
-            case ex.Removed(_, key) | ex.Conditional(ex.Membership(), ex.Removed(_, key)):
-                target = st.KeyPlace(write.place, key, place.type, span=write.span)
-            case ex.Concat(items) if items == access_paths.read_place(place.base) and (
-                access_paths.is_same_place(write.place, place.base)
-            ):  # an append, which changes only what a negative index means
-                place = replace(place, key=self.names.save(index, "key", out))
-                return (*out, forget, write, refresh(replace(held, place=place)))
-            case _:
-                return None
-        if not _may_be_same(place, target):
-            return None
-        self.duplications += 1
-        if not write.in_place:
-            write = replace(write, value=self.names.save(write.value, "new", out))
-        saved = cast("st.KeyPlace", self._capture_keys(target, out))
-        pairs = zip(*map(access_paths.key_places, (target, saved)), strict=True)
-        value = variables.replace_nodes(write.value, {old.key: new.key for old, new in pairs})
-        write = replace(write, place=saved.base if write.in_place else saved, value=value)
-        is_same = identity.same_place_test(place, saved)
-        if write.in_place and index is not place.key:  # the later items of a list move up
-            is_later = builders.compare(index, ">", identity.position(place, saved.key))
-            is_moved = ex.And((identity.same_place_test(place.base, saved.base), is_later))
-            index = builders.arith(index, "-", builders.as_int(is_moved))
-            place = replace(place, key=self.names.save(index, "key", out))
-        taken = (forget, refresh(replace(held, place=saved)), write)
-        kept = (forget, write, refresh(replace(held, place=place)))
-        return (*out, st.If(is_same, taken, kept, span=write.span))
-
-    def _simple(self, statement: Stmt, env: Env, out: list[Stmt]) -> Env | None:
-        if isinstance(statement, st.Assign) and statement.value is _FORGOTTEN:
-            return must_alias.without(env, {st.root_place(statement.place).name})
-        if must_alias.list_facts(env):
-            env = must_alias.mark_escapes(substitute(statement, env), env, out)
-        if isinstance(statement, st.CallStmt) and any(
-            effects.is_mutable_inside(argument.type) for argument in statement.call.arguments
-        ):
-            env = must_alias.without(
-                env, {fact.local.name for fact in must_alias.list_facts(env) if fact.has_escaped}
-            )
-        return super()._simple(statement, env, out)
-
-    def _assign(self, write: st.Assign, original: st.Assign, env: Env, out: list[Stmt]) -> Env:
-        local = write.place
-        if not _is_plain_list(local) or access_paths.as_place(write.value):
-            return super()._assign(write, original, env, out)
-        items = key_lists.as_key_list(write.value, self.names)
-        if items is None or local.name in variables.local_names([items.element]):
-            return super()._assign(write, original, env, out)
-        keys = self.names.save(builders.as_list(items.keys), "keys", out)
-        fact = Listed(replace(items, keys=keys), local)
-        if write.in_place:
-            before = env.get(local.name)
-            fact = replace(fact, has_escaped=not isinstance(before, Listed) or before.has_escaped)
-        write = replace(write, value=fact.items.view())
-        if not fact.has_escaped:
-            self.views.append((local, write.value))
-        return {**super()._assign(write, write, env, out), local.name: fact}
-
-    def _loop(self, loop: st.For, env: Env) -> tuple[Body, Env | None]:
-        out: list[Stmt] = []
-        iterable = substitute(loop.iterable, env)
-        viewed = as_view(iterable, env)
-        env = must_alias.mark_escapes(viewed, env, out)
-        used = [fact for fact in must_alias.list_facts(env) if fact.items.keys in walk(viewed)]
-        is_temporary = not isinstance(viewed, ex.MapValues) and not access_paths.as_place(viewed)
-        keyed = selection.loop_over_key_list(replace(loop, iterable=viewed), self.names)
-        if keyed and is_temporary:
-            rewritten, end = self._iterate(keyed.loop, env)
-            body = cast("st.For", rewritten[-1]).body
-            if selection.keeps_elements(keyed, body) and all(_keeps_list(x, body) for x in used):
-                return (*out, *rewritten), end
-        out += (binding for fact in used for binding in fact.refresh())
-        rewritten, end = super()._loop(
-            loop, must_alias.without(env, {fact.local.name for fact in used})
-        )
-        return (*out, *rewritten), end
+def _no_op(statement: Stmt) -> Body:
+    """Return an expansion that `_branch` drops.  An empty one would mean "no expansion"."""
+    return (st.If(TRUE, (), (), span=statement.span),)
 
 
-def _is_plain_list(local: st.Place) -> TypeGuard[st.LocalPlace]:
-    is_list = isinstance(local.type, ListType) and local.type.kind is ListKind.LIST
-    # A refinement mapping's result has a dot.
-    return is_list and isinstance(local, st.LocalPlace) and "." not in local.name
+def _bind_value(local: st.LocalPlace, write: st.Assign, env: Env, out: list[Stmt]) -> Env:
+    """Emit an assignment that gives `local` no place.  Remember a `None`, `True` or `False`."""
+    env = invalidate(write, env, out)
+    out.append(write)
+    value = write.value
+    constant = must_alias.CONSTANTS.get(value) if isinstance(value, ex.Literal) else None
+    return env if constant is None else {**env, local.name: constant}
 
 
-def _may_be_same(left: st.Place, right: st.Place) -> bool:
-    """Return whether only the values of their keys tell if two places are the same."""
-    is_possible = identity.same_place_test(left, right) != FALSE
-    return is_possible and not access_paths.is_same_place(left, right)
+def _ambiguous_locals(env: Env) -> set[str]:
+    return {name for name, fact in env.items() if fact is Status.AMBIGUOUS}
 
 
-def _keeps_list(fact: Listed, body: Body) -> bool:
-    """Return whether a loop's body leaves the list that it iterates over as it is."""
-    writes = (write for write in access_paths.writes(body) if write not in fact.refresh())
-    is_read = st.read_variable(fact.local) in walk(*body)
-    return not is_read and not any(map(fact.may_be_changed_by, writes))
+def _needs_places(names: set[str], statement: Stmt, rest: Body) -> bool:
+    """Return whether `rest` uses one of these locals, and a copy of its object may not do."""
+    if not names or names.isdisjoint(variables.local_names(rest)):
+        return False
+    return _observes_sharing((*rest, statement))
+
+
+def may_be_mapping_result(local: st.LocalPlace) -> bool:
+    """Return whether a local is named like a refinement mapping's result, which must be kept."""
+    return "." in local.name
+
+
+def without_dead_copies(body: Body, copies: list[st.Assign]) -> Body:
+    """Return `body` without those of `copies`, which cannot raise, whose local is never used."""
+    nodes = [*walk(*body)] if copies else []
+    used = {node.name for node in nodes if isinstance(node, ex.Local)}
+    used.update(st.root_place(node).name for node in nodes if isinstance(node, st.KeyPlace))
+    dead = {id(copy) for copy in copies if st.root_place(copy.place).name not in used}
+
+    return expand_statements(body, lambda statement: [] if id(statement) in dead else [statement])
+
+
+def _observes_sharing(body: Body) -> bool:
+    """Return whether the statements can tell an object from a copy."""
+    return any(map(_statement_observes_sharing, body))
+
+
+@memoised
+def _statement_observes_sharing(statement: Stmt) -> bool:
+    return any(
+        isinstance(node, st.CallStmt)
+        or effects.is_identity_test(node)
+        or (isinstance(node, st.Assign) and (node.in_place or isinstance(node.place, st.KeyPlace)))
+        for node in walk(statement)
+    )
 
 
 def _holds_object(type_: Type) -> bool:

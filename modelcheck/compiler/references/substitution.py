@@ -6,10 +6,10 @@ statement, with the facts (`must_alias.Env`) that are true before it:
     the fact                                  the code            the result
     `job` is a `Reference` to self.jobs[k]    job.runs += 1       self.jobs[k].runs += 1
                                               job is None         False
-    `due` is `Listed`, with saved `keys`      due[0].runs         self.jobs[keys[0]].runs
+    `due` is a `TemporaryList` with `keys`    due[0].runs         self.jobs[keys[0]].runs
                                               for job in due      a loop over the view of `due`
 
-The *view* of a `Listed` local builds a new list of the same objects, such as
+The *view* of a `TemporaryList` local builds a new list of the same objects, such as
 `[self.jobs[k] for k in keys]`.  So it can stand only where the list's identity does not matter.
 
 Invariant: given the facts, the result means in CPython what the code does, errors included.  It is
@@ -29,8 +29,9 @@ from modelcheck.compiler.references import variables
 from modelcheck.compiler.references.must_alias import (
     Env,
     Fact,
-    Listed,
     Reference,
+    Status,
+    TemporaryList,
     list_facts,
     read_as,
 )
@@ -63,7 +64,7 @@ def substitute_target(place: st.Place, env: Env, *, in_place: bool = False) -> s
             if (
                 in_place
                 and isinstance(base, st.LocalPlace)
-                and isinstance(env.get(base.name), Listed)
+                and isinstance(env.get(base.name), TemporaryList)
             ):
                 # The object `due[0]` is mutated.  Reading it gives `self.jobs[keys[0]]`, so that is
                 # the place to write.
@@ -124,7 +125,7 @@ class _Substituter:
             case _:
                 return node
 
-    def _fact_about(self, local: ex.Local) -> Reference | Listed | Fact | None:
+    def _fact_about(self, local: ex.Local) -> Fact | None:
         return None if local.name in self._shadowed else self._env.get(local.name)
 
     def _value_of(self, local: ex.Local) -> Expr:
@@ -132,12 +133,12 @@ class _Substituter:
         fact = self._fact_about(local)
         if isinstance(fact, Reference) and not self._shadowed & variables.local_names([fact.place]):
             return replace(read_as(fact.place, fact.type), span=local.span)
-        if fact in {Fact.IS_TRUE, Fact.IS_FALSE}:
-            return ex.Literal(fact is Fact.IS_TRUE, BOOL, span=local.span)
+        if fact in {Status.IS_TRUE, Status.IS_FALSE}:
+            return ex.Literal(fact is Status.IS_TRUE, BOOL, span=local.span)
         return local
 
     def _known_type(self, expr: Expr) -> Type:
-        is_none = isinstance(expr, ex.Local) and self._fact_about(expr) is Fact.IS_NONE
+        is_none = isinstance(expr, ex.Local) and self._fact_about(expr) is Status.IS_NONE
         return NONE if is_none else expr.type
 
     def _decides_none_test(self, operand: Expr) -> bool:
@@ -168,20 +169,20 @@ def _tests_local(test: Node) -> bool:
 
 
 def as_view(node: _N, env: Env) -> _N | Expr:
-    """Return the view of a `Listed` local; any other node as it is."""
+    """Return the view of a `TemporaryList` local; any other node as it is."""
     fact = env.get(node.name) if isinstance(node, ex.Local) else None
-    return fact.items.view() if isinstance(fact, Listed) else node
+    return fact.items.view() if isinstance(fact, TemporaryList) else node
 
 
 def _with_list_views(node: Node, env: Env) -> Node:
-    """Return `node` with views for its `Listed` operands, if it neither keeps nor changes them."""
+    """Replace each operand that is a `TemporaryList` by its view, if `node` only reads it."""
     match node:
-        case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), Listed):
+        case ex.Index(ex.Local(name), index) if isinstance(fact := env.get(name), TemporaryList):
             # `due[0]` becomes `self.jobs[keys[0]]`.  A `oneof` in the index must not be repeated.
             if access_paths.as_place(fact.items.element) and not may_choose(index):
                 return fact.items.at(builders.item_at(fact.items.keys, index))
             return _with_viewed_operands(node, env)
-        case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), Listed):
+        case ex.Size(ex.Local(name)) if isinstance(fact := env.get(name), TemporaryList):
             return replace(node, operand=fact.items.keys)
         case ex.Call(function):
             # A callee can keep the list only by returning it or by a mutation.
