@@ -66,7 +66,7 @@ def _is_about_frame(diagnostic: Diagnostic) -> bool:
 
 
 def at_users_lines(diagnostics: Sequence[Diagnostic], context: LoweringContext) -> list[Diagnostic]:
-    """Return the diagnostics with none in the package, which only its arguments can make wrong.
+    """Move each diagnostic in a component's file to the user's call that constructs it.
 
     The user's own come first.  Of those that move, one is kept for each code and constructor call.
     """

@@ -506,7 +506,7 @@ def _lower_plain_constructor(cls: type, node: ast.Call, scope: Scope) -> Expr:
 
     def constructor() -> FunctionType:
         copied = deepcopy(initialiser.definition)
-        definition = _constructor_definition(copied, initialiser.own, type_)
+        definition = _constructor_definition(copied, initialiser.self_name, type_)
         return source_lookup.specialised_method(
             initialiser.function, cls, definition, scope.context
         )
@@ -532,11 +532,11 @@ def _lower_post_init(cls: type, node: ast.Call, scope: Scope) -> Expr:
                 # Filling a copy is no side effect, so a comprehension may do it.
                 value = ast.Call(ast.Attribute(value, "copy", ast.Load()), [], [])
                 definition.name += f".{name}"
-            target = ast.Name(f"{initialiser.own}.{name}", ast.Store())
+            target = ast.Name(f"{initialiser.self_name}.{name}", ast.Store())
             definition.body.insert(0, located(ast.Assign([target], value), definition))
     call = f"{cls.__name__}.{definition.name}"
     definition.args.args += [located(ast.arg(name), definition) for name in parameters]
-    definition = _constructor_definition(definition, initialiser.own, type_)
+    definition = _constructor_definition(definition, initialiser.self_name, type_)
     inner = scope.callee_scope(
         scope.instance, initialiser.unit, definition, None, old=False, call=call
     )

@@ -104,8 +104,21 @@ def specialise(
     # The converter edits these copies in place.  It replaces arguments, but never edits one.
     definition_copy = deepcopy(definition)
     call_copy = located(ast.Call(call.func, [*call.args], [*map(copy, call.keywords)]), call)
-    converter = _ClosureConverter(definition_copy, call_copy, scope, spec_name)
-    return converter.run(is_method=is_method, is_same_module=is_same_module)
+    converter = _ClosureConverter(
+        definition_copy, call_copy, scope, spec_name, is_same_module=is_same_module
+    )
+    converter.convert_positional_arguments(is_method=is_method)
+    consumer = converter.convert_keyword_arguments()
+    functions = converter.functions
+    if not functions:
+        return None
+
+    block = ast.Module(definition_copy.body, [])
+    if rebound := functions.keys() & bound_names(walk(block)):
+        converter.refuse(f"do not assign to its parameter `{min(rebound)}`")
+    definition_copy.body = _Substituter(functions, consumer, converter.names).visit(block).body
+    outdated = [*functions, "return"] if consumer else [*functions]
+    return Specialisation(definition_copy, call_copy, converter.spec_name, outdated)
 
 
 class _NameSupply:
@@ -124,39 +137,42 @@ class _ClosureConverter:
     """Replaces each function in a copy of a call by the values that the function captures."""
 
     def __init__(
-        self, definition: ast.FunctionDef, call: ast.Call, scope: Scope, spec_name: str | None
+        self,
+        definition: ast.FunctionDef,
+        call: ast.Call,
+        scope: Scope,
+        spec_name: str | None,
+        *,
+        is_same_module: bool,
     ) -> None:
         self.definition = definition
         self.scope = scope
         self.call = call
+        self.is_same_module = is_same_module
         self.names = _NameSupply(definition, call)
         self.spec_name = spec_name or self.names.fresh("spec")
         self.functions: dict[str, ast.expr] = {}
         """For each parameter that is given a function, the expression that replaces it."""
 
-    def run(self, *, is_method: bool, is_same_module: bool) -> Specialisation | None:
+    def convert_positional_arguments(self, *, is_method: bool) -> None:
         signature, call = self.definition.args, self.call
         positional = [*signature.posonlyargs, *signature.args]
         if is_method:
             positional = positional[1:]
         for index, parameter in enumerate(positional[: len(call.args)]):
-            call.args[index] = self._convert(parameter.arg, call.args[index], is_same_module)
+            call.args[index] = self._convert(parameter.arg, call.args[index])
+
+    def convert_keyword_arguments(self) -> ast.Name | None:
+        """Convert the keywords; for a generator, return the parameter added for its consumer."""
         consumer = None
-        for keyword in call.keywords.copy():  # `_capture` appends more.
+        for keyword in self.call.keywords.copy():  # `_capture` appends more.
             if keyword.arg == CONSUMER:
                 keyword.arg = self._add_parameter("consumer")
                 consumer = ast.Name(keyword.arg, ast.Load())
-            keyword.value = self._convert(str(keyword.arg), keyword.value, is_same_module)
-        if not self.functions:
-            return None
-        block = ast.Module(self.definition.body, [])
-        if rebound := self.functions.keys() & bound_names(walk(block)):
-            self._refuse(f"do not assign to its parameter `{min(rebound)}`")
-        self.definition.body = _Substituter(self.functions, consumer, self.names).visit(block).body
-        outdated = [*self.functions, "return"] if consumer else [*self.functions]
-        return Specialisation(self.definition, call, self.spec_name, outdated)
+            keyword.value = self._convert(str(keyword.arg), keyword.value)
+        return consumer
 
-    def _convert(self, parameter: str, argument: ast.expr, is_same_module: bool) -> ast.expr:
+    def _convert(self, parameter: str, argument: ast.expr) -> ast.expr:
         """Return what to pass in the place of `argument`, which is itself for a plain value."""
         is_global = _is_global_function(argument, self.scope)
         if self.scope.is_bound_helper(argument):
@@ -167,8 +183,8 @@ class _ClosureConverter:
             or isinstance(argument, ast.Lambda | LoopBody)
             or self._is_consumed_at_once(parameter, argument)
         ):
-            if not is_same_module:
-                self._refuse(
+            if not self.is_same_module:
+                self.refuse(
                     "it is in another file: pass it only bound methods, and make it return a list "
                     "if it yields"
                 )
@@ -218,7 +234,7 @@ class _ClosureConverter:
             self.call.keywords.append(located(keyword, function))
         used_globals = free - renaming.keys()
         if hidden := used_globals & _names_with_local_meaning(self.definition):
-            self._refuse(f"`{min(hidden)}` has another meaning in it: use another name")
+            self.refuse(f"`{min(hidden)}` has another meaning in it: use another name")
         # The copy has the new names in nested scopes too, binders included, so shadowing is kept.
         return renamed(function, renaming)
 
@@ -228,7 +244,7 @@ class _ClosureConverter:
         self.definition.args.kw_defaults.append(None)
         return name
 
-    def _refuse(self, hint: str) -> NoReturn:
+    def refuse(self, hint: str) -> NoReturn:
         name, span = ast.unparse(self.call.func), self.scope.span(self.call)
         raise LoweringError(UnsupportedCall(name, hint, span=span))
 

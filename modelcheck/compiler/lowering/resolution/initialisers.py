@@ -29,7 +29,7 @@ from collections.abc import Collection, Mapping
 from copy import deepcopy
 from inspect import getattr_static, isgeneratorfunction
 from types import FunctionType
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from modelcheck.compiler.lowering.core.context import LoweringContext, LoweringError
 from modelcheck.compiler.lowering.core.scope import function_locals
@@ -67,17 +67,40 @@ _NAME_FIELDS: Final[Mapping[type, str]] = {
 
 @frozen
 class Initialiser:
-    """A flattened method, which uses its first parameter `own` only to assign and read fields."""
+    """A flattened method, which uses its first parameter only to assign and read fields."""
 
     function: Any
     """The method as its class stores it."""
     unit: UserModule
     """The module that defines the method, and all that was inlined into it."""
     definition: ast.FunctionDef
-    own: str
+    self_name: str
     fields: dict[str, list[ast.expr]]
     """The attributes that it assigns, in order, with their annotations."""
     has_inlined_calls: bool
+
+
+class _Root(NamedTuple):
+    """The initialiser that is being flattened, as it is written."""
+
+    cls: type
+    """The class that is being constructed."""
+    owner: type
+    """The class that defines the initialiser: `cls` or one of its bases."""
+    name: str
+    original: ast.FunctionDef
+    unit: UserModule
+
+    @property
+    def parameters(self) -> list[str]:
+        return [node.arg for node in of_type(walk(self.original.args), ast.arg)]
+
+    @property
+    def self_name(self) -> str:
+        return next(iter(self.parameters), "")
+
+    def error(self, node: ast.expr | ast.stmt, hint: str) -> LoweringError:
+        return LoweringError(UnsupportedType(self.cls.__name__, hint, span=self.unit.span(node)))
 
 
 def find_initialiser(
@@ -103,68 +126,73 @@ def _flatten(
     if owner is object:
         return None
     unit, original = find_definition(function, context, span, cls.__name__)
-    inliner = _Inliner(cls, owner, original, unit, context)
-    definition = inliner.flatten(original, name)
-    # `admits_new_type` asks for that mode, and returns whether it is on yet.  The user has nothing
-    # to fix, so there is no hint.
+    root = _Root(cls, owner, name, original, unit)
+    inliner = _Inliner(root, context)
+    definition = inliner.flatten()
+    # `admits_new_type` requests `Fallback.OBJECTS`, and returns whether it is on yet.  The user has
+    # nothing to fix, so there is no hint.
     if inliner.needs_objects_mode and not context.admits_new_type():
-        raise inliner.error(original, "")
-    assigned = _definitely_assigned(definition.body, inliner.own).union(given)
-    fields = _collect_fields(definition, name, assigned, inliner)
-    _resolve_uses_of_self(definition, name, assigned, inliner)
+        raise root.error(original, "")
+    assigned = _definitely_assigned(definition.body, root.self_name).union(given)
+    fields = _collect_fields(definition, assigned, root)
+    _resolve_uses_of_self(definition, assigned, root, context)
     return Initialiser(
         vars(owner)[name],
         unit,
         definition,
-        inliner.own,
+        root.self_name,
         fields,
         has_inlined_calls=inliner.inlined_calls > 0,
     )
 
 
 def _collect_fields(
-    definition: ast.FunctionDef, name: str, assigned: set[str], inliner: _Inliner
+    definition: ast.FunctionDef, assigned: set[str], root: _Root
 ) -> dict[str, list[ast.expr]]:
     """Return `Initialiser.fields`.  Each must be among those that are definitely `assigned`."""
-    own = inliner.own
+    name, self_name = root.name, root.self_name
     annotations = {
         node.target: [node.annotation] for node in of_type(walk(definition), ast.AnnAssign)
     }
     fields: dict[str, list[ast.expr]] = {}
-    for target in sorted(_stores(definition, own), key=lambda node: (node.lineno, node.col_offset)):
+    targets = sorted(
+        _stores(definition, self_name), key=lambda node: (node.lineno, node.col_offset)
+    )
+    for target in targets:
         if target.attr not in assigned:
-            raise inliner.error(target, f"assign `{own}.{target.attr}` at the start of `{name}`")
+            raise root.error(target, f"assign `{self_name}.{target.attr}` at the start of `{name}`")
         fields.setdefault(target.attr, []).extend(annotations.get(target, ()))
     return fields
 
 
 def _resolve_uses_of_self(
-    definition: ast.FunctionDef, name: str, assigned: set[str], inliner: _Inliner
+    definition: ast.FunctionDef, assigned: set[str], root: _Root, context: LoweringContext
 ) -> None:
     """Bind `self` to the class in `self.CONSTANT` and `self.static_method`, in place.
 
     Raises: `LoweringError` for any other use of `self` or `super` than an `assigned` field.
     """
-    cls, own, context = inliner.cls, inliner.own, inliner.context
+    cls, name, self_name = root.cls, root.name, root.self_name
     nodes = walk(definition)
     parents = {child: node for node in nodes for child in child_nodes(node)}
     for node in nodes:
-        if not isinstance(node, ast.Name) or node.id not in {own, "super"}:
+        if not isinstance(node, ast.Name) or node.id not in {self_name, "super"}:
             continue
         use = parents[node]
         if not isinstance(use, ast.Attribute):
             hint = (
                 f"`{name}` and the methods that it calls cannot use `{node.id}` as a whole, which "
-                f"`{ast.unparse(use).splitlines()[0]}` does: write that with the fields of `{own}`"
+                f"`{ast.unparse(use).splitlines()[0]}` does: write that with the fields of "
+                f"`{self_name}`"
             )
-            raise inliner.error(node, hint)
+            raise root.error(node, hint)
         if use.attr in assigned:
             continue
         _, member = find_member(use.attr, cls.__mro__) or (None, None)
         is_static = isinstance(member, (staticmethod, classmethod))
         if not is_static and not has_class_constant(cls, use.attr, context):
-            hint = f"`{name}` uses `{own}.{use.attr}`: write out what that returns"
-            raise inliner.error(node, hint)
+            hint = f"`{name}` uses `{self_name}.{use.attr}`: write out what that returns"
+            raise root.error(node, hint)
         # Earlier releases ran such a spec on CPython, so a mistake found here must be only a note.
         context.inference.note_newly_compiled()
         bind_class(node, cls)  # The node carries the class, so its module need not name it.
@@ -173,8 +201,7 @@ def _resolve_uses_of_self(
 class _Inliner(ast.NodeTransformer):
     """Inlines the statements `self.f(...)`, `super().f(...)` and `Base.f(self, ...)`.
 
-    `cls` is the class being constructed, and `owner` is the one among it and its bases that defines
-    the initialiser `root`.  An instance serves for one call of `flatten`.
+    An instance serves for one call of `flatten`.
 
         self.f()               `visit_Expr`         inlines the body of `f`
         x = self.f()           `visit_Assign`       tries the same, or else goes on to the next row
@@ -184,25 +211,17 @@ class _Inliner(ast.NodeTransformer):
     again, and one in `closures` is not copied again.
     """
 
-    def __init__(
-        self,
-        cls: type,
-        owner: type,
-        root: ast.FunctionDef,
-        unit: UserModule,
-        context: LoweringContext,
-    ) -> None:
-        self.cls, self.unit, self.context = cls, unit, context
-        parameters = [node.arg for node in of_type(walk(root.args), ast.arg)]
-        self.own = parameters[0] if parameters else ""
-        """The initialiser's name for `self`."""
+    def __init__(self, root: _Root, context: LoweringContext) -> None:
+        self.root = root
+        self.context = context
+        self.self_name = root.self_name
         self.hidden_globals = {
             name
-            for name in (*parameters, *function_locals(root))
-            if name in unit.namespace or hasattr(builtins, name)
+            for name in (*root.parameters, *function_locals(root.original))
+            if name in root.unit.namespace or hasattr(builtins, name)
         }
         """The globals that the initialiser's variables hide, and so inlined code cannot use."""
-        self.call_stack = [(owner, root.name)]
+        self.call_stack = [(root.owner, root.original.name)]
         """The class and name of each method that is being inlined, for `super()` and recursion."""
         self.inlined_calls = 0
         """The number of calls inlined so far, which makes the names of their locals unique."""
@@ -216,37 +235,37 @@ class _Inliner(ast.NodeTransformer):
         form, call `note_newly_compiled` instead, as `_resolve_uses_of_self` does.
         """
 
-    def flatten(self, original: ast.FunctionDef, name: str) -> ast.FunctionDef:
-        """Return a copy of the method `name` with its calls inlined, and without `return`."""
+    def flatten(self) -> ast.FunctionDef:
+        """Return a copy of the initialiser with its calls inlined, and without `return`."""
+        original, name = self.root.original, self.root.name
         definition: ast.FunctionDef = self.visit(deepcopy(original))
         self.needs_objects_mode |= has_return(definition)
         if not any(returned_values(original)):  # CPython raises if `__init__` returns a value.
             definition.body = without_returns(definition.body, targets=[])
         if returns := of_type(walk(definition), ast.Return):
-            raise self.error(returns[0], f"replace the `return` in `{name}` by `if` and `else`")
+            raise self.root.error(
+                returns[0], f"replace the `return` in `{name}` by `if` and `else`"
+            )
         definition.body[:0] = self.closures.values()  # only now, since they keep their `return`s
         return definition
 
-    def error(self, node: ast.expr | ast.stmt, hint: str) -> LoweringError:
-        return LoweringError(UnsupportedType(self.cls.__name__, hint, span=self.unit.span(node)))
-
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
         """Replace a method or property of `self` that assigns no field by a nested function."""
-        member = getattr_static(self.cls, node.attr, None)
+        member = getattr_static(self.root.cls, node.attr, None)
         function = member.fget if type(member) is property else member
-        is_read = is_name(node.value, self.own) and isinstance(node.ctx, ast.Load)
+        is_read = is_name(node.value, self.self_name) and isinstance(node.ctx, ast.Load)
         if not is_read or not isinstance(function, FunctionType):
             return self.generic_visit(node)
-        name = f"{self.own}.{node.attr}"
+        name = f"{self.self_name}.{node.attr}"
         if name not in self.closures:
-            unit, method = find_definition(function, self.context, self.unit.span(node), name)
+            unit, method = find_definition(function, self.context, self.root.unit.span(node), name)
             if not self._can_nest(function, method, unit):
                 return node  # `_resolve_uses_of_self` reports it.
             closure = _as_nested_function(method, name)
             self.closures[name] = closure  # before the visit, which may meet the method again
             self.generic_visit(closure)
-            if _stores(closure, self.own):
-                raise self.error(
+            if _stores(closure, self.self_name):
+                raise self.root.error(
                     node, f"call `{name}` in a statement of its own: `x = {name}(...)`"
                 )
         self.needs_objects_mode = True
@@ -257,8 +276,8 @@ class _Inliner(ast.NodeTransformer):
     def _can_nest(self, function: FunctionType, method: ast.FunctionDef, unit: UserModule) -> bool:
         """Return whether every name in a method would keep its meaning inside the initialiser."""
         changed_names = {"super", *self.hidden_globals} & names_in(method)
-        has_same_self = [*signature_of(function).parameters][:1] == [self.own]
-        return unit.name == self.unit.name and has_same_self and not changed_names
+        has_same_self = [*signature_of(function).parameters][:1] == [self.self_name]
+        return unit.name == self.root.unit.name and has_same_self and not changed_names
 
     def visit_Expr(self, node: ast.Expr) -> ast.AST | list[ast.stmt]:
         return self._inline_statement(node, targets=[]) or self.generic_visit(node)
@@ -283,21 +302,11 @@ class _Inliner(ast.NodeTransformer):
 
         Raises: `LoweringError` if that method cannot be inlined.
         """
-        call, mro = node.value, self.cls.__mro__
+        call = node.value
         if not isinstance(call, ast.Call) or not isinstance(call.func, ast.Attribute):
             return []
-        receiver, name, arguments = ast.unparse(call.func.value), call.func.attr, call.args
-        # `caller` is the class that defines the method in which this call is written.
-        caller, _ = self.call_stack[-1]
-        base = None if receiver in self.hidden_globals else self.unit.namespace.get(receiver)
-        passes_self = bool(arguments) and is_name(arguments[0], self.own)
-        # Find the classes in which CPython would look the method up.
-        if receiver in {"super()", f"super({caller.__name__}, {self.own})"}:
-            mro = mro[mro.index(caller) + 1 :]
-        elif isinstance(base, type) and base in mro and passes_self:
-            mro, arguments = base.__mro__, arguments[1:]
-        elif receiver != self.own:
-            return []
+        name = call.func.attr
+        mro, arguments = self._resolve_receiver(ast.unparse(call.func.value), call.args)
         owner, function = find_member(name, mro) or (object, None)
         if function is object.__init__ and not any((arguments, call.keywords, targets)):
             return [located(ast.Pass(), node)]
@@ -309,6 +318,25 @@ class _Inliner(ast.NodeTransformer):
         body = self._visit_block(body)
         self.call_stack.pop()
         return assignments + body
+
+    def _resolve_receiver(
+        self, receiver: str, arguments: list[ast.expr]
+    ) -> tuple[tuple[type, ...], list[ast.expr]]:
+        """Return the classes in which CPython looks a method up, and its arguments after `self`.
+
+        There are no classes if the call is on another object than the one being constructed.
+        """
+        mro = self.root.cls.__mro__
+        calling_class, _ = self.call_stack[-1]
+        if receiver in {"super()", f"super({calling_class.__name__}, {self.self_name})"}:
+            return mro[mro.index(calling_class) + 1 :], arguments
+        base = None if receiver in self.hidden_globals else self.root.unit.namespace.get(receiver)
+        passes_self = bool(arguments) and is_name(arguments[0], self.self_name)
+        if isinstance(base, type) and base in mro and passes_self:  # `Base.f(self, ...)`
+            return base.__mro__, arguments[1:]
+        if receiver == self.self_name:
+            return mro, arguments
+        return (), arguments
 
     def _visit_block(self, block: list[ast.stmt]) -> list[ast.stmt]:
         return vars(self.generic_visit(ast.Module(block, [])))["body"]
@@ -325,23 +353,25 @@ class _Inliner(ast.NodeTransformer):
         `arguments` are the positional ones after `self`.  The body assigns its result to `targets`.
         """
         callee = ast.unparse(call.func)
-        unit, original = find_definition(function, self.context, self.unit.span(call), callee)
-        if unit.name != self.unit.name:  # Its globals would have another meaning here.
-            hint = f"define `{self.cls.__name__}` in the same file as `{function.__qualname__}`"
-            raise self.error(call, hint)
+        unit, original = find_definition(function, self.context, self.root.unit.span(call), callee)
+        if unit.name != self.root.unit.name:  # Its globals would have another meaning here.
+            hint = (
+                f"define `{self.root.cls.__name__}` in the same file as `{function.__qualname__}`"
+            )
+            raise self.root.error(call, hint)
         values = self._bind_arguments(function, original, arguments, call)
-        own, *parameters = signature_of(function).parameters
+        callee_self, *parameters = signature_of(function).parameters
         self.inlined_calls += 1
         prefix = f"{original.name.strip('_')}{self.inlined_calls}"
         renamed = {name: f"{prefix}.{name}" for name in (*parameters, *function_locals(original))}
-        renamed[own] = self.own
+        renamed[callee_self] = self.self_name
         body = self._renamed_body(original, renamed, call)
         # `return x` becomes `targets = x`.  This follows the renaming: `targets` are the caller's.
         body = without_returns(body, targets)
         kinds = {*map(type, ast.walk(ast.Module(body, [])))}
         # A `yield` makes a generator even after a `return`, where `body` no longer has it.
         if isgeneratorfunction(function) or kinds & _NOT_INLINED:
-            raise self.error(call, f"replace the call of `{callee}` by its assignments")
+            raise self.root.error(call, f"replace the call of `{callee}` by its assignments")
         assignments = (
             located(ast.Assign([ast.Name(renamed[name], ast.Store())], value), call)
             for name, value in values.items()
@@ -366,7 +396,7 @@ class _Inliner(ast.NodeTransformer):
         is_variadic = definition.args.vararg or definition.args.kwarg
         if bound is None or is_variadic or has_starred(written):
             hint = f"define and call `{callee}` without `*` or `**`: pass a list or named arguments"
-            raise self.error(call, hint)
+            raise self.root.error(call, hint)
         _, *parameters = signature.parameters
         values = {
             name: value
@@ -379,7 +409,7 @@ class _Inliner(ast.NodeTransformer):
                 # CPython has already evaluated the default, so it must be written as a literal.
                 default = signature.parameters[name].default
                 if default != () and type(default) not in {int, bool, str, type(None)}:
-                    raise self.error(call, f"pass `{name}` to `{callee}`")
+                    raise self.root.error(call, f"pass `{name}` to `{callee}`")
                 literal = ast.Tuple([], ast.Load()) if default == () else ast.Constant(default)
                 values[name] = located(literal, call)
         return values
@@ -396,7 +426,7 @@ class _Inliner(ast.NodeTransformer):
                 setattr(node, field, renamed.get(name, name))
                 if isinstance(node, ast.Name) and node.id in self.hidden_globals:
                     hint = f"rename `{name}` here, which `{ast.unparse(call.func)}` also uses"
-                    raise self.error(call, hint)
+                    raise self.root.error(call, hint)
         return body
 
 
@@ -410,17 +440,17 @@ def _as_nested_function(method: ast.FunctionDef, name: str) -> ast.FunctionDef:
     return function
 
 
-def _stores(node: ast.AST, own: str) -> list[ast.Attribute]:
-    """Return the assignment targets within `node` that are attributes of the variable `own`."""
+def _stores(node: ast.AST, self_name: str) -> list[ast.Attribute]:
+    """Return the assignment targets within `node` that are attributes of `self_name`."""
     return [
         child
         for child in of_type(walk(node), ast.Attribute)
-        if isinstance(child.ctx, ast.Store) and is_name(child.value, own)
+        if isinstance(child.ctx, ast.Store) and is_name(child.value, self_name)
     ]
 
 
-def _definitely_assigned(body: list[ast.stmt], own: str) -> set[str]:
-    """Return the attributes of `own` that are assigned on every path through a block.
+def _definitely_assigned(body: list[ast.stmt], self_name: str) -> set[str]:
+    """Return the attributes of `self_name` that are assigned on every path through a block.
 
     Requires: the block has no `return`.  Assignments inside a loop, `match` or `try` do not count,
     which can only cause a class to be refused.
@@ -429,9 +459,10 @@ def _definitely_assigned(body: list[ast.stmt], own: str) -> set[str]:
     for statement in body:
         match statement:
             case ast.Assign() | ast.AnnAssign(value=ast.expr()):
-                names.update(store.attr for store in _stores(statement, own))
+                names.update(store.attr for store in _stores(statement, self_name))
             case ast.If(_, then, otherwise):
-                names |= _definitely_assigned(then, own) & _definitely_assigned(otherwise, own)
+                in_then = _definitely_assigned(then, self_name)
+                names |= in_then & _definitely_assigned(otherwise, self_name)
             case _:
                 pass
     return names
