@@ -8,7 +8,7 @@ A mutant is the spec with one small change, which its claims should notice. The 
    mutant to the parent at once, with `supervisor.keep`.
 
 A mutant may hang or crash its process. Even so, every mutation must get exactly one result, or
-`mutate` would wait forever. A child works in order, so the number of results that it has sent
+the run would seem interrupted. A child works in order, so the number of results that it has sent
 identifies the culprit. For example, the child for positions 12 to 23 dies after 3 results. Then
 mutant 15 is recorded as undecided, and 16 to 23 form a batch of the next round. That batch is
 smaller, so the rounds end.
@@ -96,10 +96,12 @@ class _Checked(NamedTuple):
 
 
 class _Batch(NamedTuple):
-    """The mutations at `positions` in one plan.  `number` is the index of the plan's spec."""
+    """The work of one child process."""
 
-    number: int
+    spec_index: int
+    """The index of the spec among those of the command."""
     positions: range
+    """Indexes into the `mutations` of that spec's plan."""
 
 
 def mutate(
@@ -120,23 +122,22 @@ def mutate(
         _plan_mutations(target, request)
         for target in spec_loading.resolve_targets(request.spec, request.on_note)
     ]
-    valid = {number: plan for number, plan in enumerate(plans) if isinstance(plan, _MutationPlan)}
+    valid = {index: plan for index, plan in enumerate(plans) if isinstance(plan, _MutationPlan)}
     processes = request.processes or default_workers()
     with closing(_Scheduler(valid, processes, observer, on_mutant)) as scheduler:
-        for number, plan in enumerate(plans):
+        for index, plan in enumerate(plans):
             if isinstance(plan, RejectedSpec):
                 yield plan
                 continue
-            yield _result(plan, scheduler.wait_for(number), request)
+            yield _result(plan, scheduler.wait_for(index), request)
 
 
 class _Scheduler:
     """Checks mutants in batches, each in a child process, and collects them one by one.
 
-    `plans` is keyed by the *number* of a spec, and a *position* is an index into the mutations of
-    one plan. A *round* is one call of `run_in_parallel`, which takes all its tasks at the start.
-    That is a generator, so children are started and the callbacks run only during `wait_for`, on
-    the calling thread. The owner must call `close`.
+    `plans` is keyed by `_Batch.spec_index`. All scheduling is in the generator `_run_rounds`, so
+    children are started and the callbacks run only during `wait_for`, on the calling thread. The
+    owner must call `close`.
     """
 
     def __init__(
@@ -148,78 +149,82 @@ class _Scheduler:
     ) -> None:
         self._plans, self._observer, self._on_mutant = plans, observer, on_mutant
         self._total = sum(len(plan.mutations) for plan in plans.values())
-        self._checked: dict[int, dict[int, _Checked]] = {number: {} for number in plans}
+        self._checked: dict[int, dict[int, _Checked]] = {index: {} for index in plans}
         """For each plan, the finished mutants by position."""
-        self._is_interrupted = False
-        self._processes = processes
-        self._waiting = [
-            _Batch(number, range(len(plan.mutations))[begin : begin + _BATCH_SIZE])
-            for number, plan in plans.items()
-            for begin in range(0, len(plan.mutations), _BATCH_SIZE)
-        ]
-        """The batches of the next round."""
-        self._round: list[_Batch] = []
-        """Those of the current round, which is empty at first."""
-        self._sent: dict[int, Sequence[object]] = {}
-        """The results of each running child, by index in `_round`.  `run_in_parallel` fills it."""
-        self._children = self._run_round()
+        self._ended_batches = self._run_rounds(processes)
 
-    def wait_for(self, number: int) -> list[_Checked]:
+    def wait_for(self, spec_index: int) -> list[_Checked]:
         """Return the mutants of a plan by position, once all are checked or Ctrl-C has arrived."""
-        checked, count = self._checked[number], len(self._plans[number].mutations)
+        checked, count = self._checked[spec_index], len(self._plans[spec_index].mutations)
         try:
-            while len(checked) < count and not self._is_interrupted:
-                self._advance()
+            while len(checked) < count:
+                if next(self._ended_batches, None) is None:
+                    break  # Ctrl-C closed the generator during the wait for an earlier spec.
         except KeyboardInterrupt:
-            self._is_interrupted = True
             self.close()
         return [checked[position] for position in sorted(checked)]
 
     def close(self) -> None:
-        """Kill the children that are still running."""
-        self._children.close()
+        """Kill the children that are still running, and start no more."""
+        self._ended_batches.close()
 
-    def _advance(self) -> None:
-        """Wait until a batch of any plan ends, or start the next round if none is running."""
-        ended = next(self._children, None)
-        if ended is None:
-            self._round, self._waiting = self._waiting, list[_Batch]()
-            self._children = self._run_round()
+    def _run_rounds(self, processes: int) -> Generator[_Batch]:
+        """Check the mutants of all plans, and yield each batch when its child has ended."""
+        batches = [
+            _Batch(index, range(len(plan.mutations))[begin : begin + _BATCH_SIZE])
+            for index, plan in self._plans.items()
+            for begin in range(0, len(plan.mutations), _BATCH_SIZE)
+        ]
+        # `run_in_parallel` takes all its tasks at the start, so leftovers need another round.
+        while batches:
             self._report_progress()
-            return
-        # The second item is `None` or a `ChildCrash`; the number of results already tells which. An
-        # exception that `_run_batch` raises is no crash: it propagates from `next` above.
-        index, _ = ended
-        number, positions = self._round[index]
-        unfinished = positions[len(self._sent.pop(index)) :]
-        if unfinished:  # The first has crashed the child, or overrun a limit.
-            undecided = Mutant(self._plans[number].mutations[unfinished[0]], MutantStatus.UNDECIDED)
-            self._record(number, unfinished[0], _Checked(undecided, seconds=0.0))
-        if len(unfinished) > 1:
-            self._waiting.append(_Batch(number, unfinished[1:]))
+            batches = yield from self._run_round(batches, processes)
 
-    def _run_round(self) -> Generator[tuple[int, object]]:
-        work = {
-            index: (self._plans[number], positions)
-            for index, (number, positions) in enumerate(self._round)
+    def _run_round(
+        self, batches: list[_Batch], processes: int
+    ) -> Generator[_Batch, None, list[_Batch]]:
+        """Yield each batch when its child has ended, and return what crashes have left undone.
+
+        An exception that `_run_batch` raises is not a crash: it propagates to the caller.
+        """
+        tasks = {
+            task: (self._plans[batch.spec_index], batch.positions)
+            for task, batch in enumerate(batches)
         }
-        return run_in_parallel(_run_batch, work, self._processes, self._sent, self._collect)
+        # `run_in_parallel` puts each task's results here, and calls `collect` before it yields.
+        sent: dict[int, Sequence[object]] = {}
 
-    def _collect(self) -> None:
-        """Record what the children have sent.  This is called before any of them is seen to end."""
-        for index, results in self._sent.items():
-            number, positions = self._round[index]
-            for position, checked in zip(positions, results, strict=False):
-                self._record(number, position, cast("_Checked", checked))
-        self._report_progress()
+        def collect() -> None:
+            for task, results in sent.items():
+                batch = batches[task]
+                for position, checked in zip(batch.positions, results, strict=False):
+                    self._record(batch.spec_index, position, cast("_Checked", checked))
+            self._report_progress()
+
+        leftovers: list[_Batch] = []
+        with closing(run_in_parallel(_run_batch, tasks, processes, sent, collect)) as ended:
+            for task, _ in ended:  # The number of results tells whether the child crashed.
+                batch = batches[task]
+                unfinished = batch.positions[len(sent.pop(task)) :]
+                if unfinished:
+                    self._record_crash(batch.spec_index, unfinished[0])
+                if len(unfinished) > 1:
+                    leftovers.append(_Batch(batch.spec_index, unfinished[1:]))
+                yield batch
+        return leftovers
 
     def _report_progress(self) -> None:
         self._observer(sum(map(len, self._checked.values())), self._total)
 
-    def _record(self, number: int, position: int, checked: _Checked) -> None:
-        """Store and announce a result, unless it is known: `_collect` sees each many times."""
-        if position not in self._checked[number]:
-            self._checked[number][position] = checked
+    def _record_crash(self, spec_index: int, position: int) -> None:
+        """Record as undecided a mutant that has crashed its child, or overrun a limit."""
+        mutant = Mutant(self._plans[spec_index].mutations[position], MutantStatus.UNDECIDED)
+        self._record(spec_index, position, _Checked(mutant, seconds=0.0))
+
+    def _record(self, spec_index: int, position: int, checked: _Checked) -> None:
+        """Store and announce a result, unless it is known: every poll sees it again."""
+        if position not in self._checked[spec_index]:
+            self._checked[spec_index][position] = checked
             self._on_mutant(checked.mutant)
 
 
