@@ -14,7 +14,7 @@ from itertools import accumulate, chain, filterfalse, islice, repeat
 from operator import attrgetter
 from typing import Any, TypeAlias
 
-from modelcheck.conformance.guarantees.judge import Judge, violation
+from modelcheck.conformance.guarantees.judge import Judge, Wording, violation
 from modelcheck.conformance.guarantees.run import (
     Destinations,
     Event,
@@ -55,12 +55,10 @@ class _Broadcast(Judge):
             process: [event for event in events if event.is_output or self.add_broadcast(event)]
             for process, events in run.sequences.items()
         }
-        super().__init__(
-            replace(run, sequences=sequences),
-            input_verb="broadcast",
-            output_verb="delivered",
-            output_noun="delivery",
+        wording = Wording(
+            run, input_verb="broadcast", output_verb="delivered", output_noun="delivery"
         )
+        super().__init__(replace(run, sequences=sequences), wording)
         self.receivers: dict[Hashable, dict[Process, Event]] = {}
         """The first delivery of each message by each process."""
         self.firsts: dict[Process, list[Event]] = {process: [] for process in run.sequences}
@@ -267,12 +265,12 @@ class _Broadcast(Judge):
     def duplicates(self) -> Iterator[Witness]:
         repeaters = (it for it in self.outputs if len(self.outputs[it]) > len(self.firsts[it]))
         for first, second in self.repeated(self.key, repeaters):
-            yield Witness(f"{self.did(first)} twice", (first, second))
+            yield Witness(f"{self.wording.did(first)} twice", (first, second))
         for receivers in self.shared if self.run.groups else ():
             taken: dict[Hashable, Event] = {}
             for process, event in receivers.items():
                 if (first := taken.setdefault(group := self.receiver(process), event)) is not event:
-                    text = f"{self.name(group)} delivered {self.value(event)} twice"
+                    text = f"{self.wording.name(group)} delivered {self.wording.value(event)} twice"
                     yield Witness(text, (first, event))
 
     def successive(self) -> Iterator[tuple[Event, Event]]:
@@ -297,19 +295,20 @@ class _Broadcast(Judge):
         has_strays = any(to is not None and not to.issuperset(takers) for to, takers in self.fates)
         if not (has_orphans or has_strays or self.has_relay):
             return None
-        orphans, cycle = self.unfounded()
+        unjustified = self.unjustified_outputs()
         strays = (
-            Witness(f"{self.did(event)}, but is not among its destinations", (sent, event))
+            Witness(f"{self.wording.did(event)}, but is not among its destinations", (sent, event))
             for sent in self.broadcasts.values()
             if (to := self.destinations[sent.value]) is not None
             for process, event in self.receivers.get(sent.value, {}).items()
             if process not in to
         )
         return (
-            violation([cycle])
+            violation([unjustified.cycle])
             or violation(strays)
-            or self.lacking(
-                orphans, lambda event: f"{self.did(event)}, but no broadcast of it is logged"
+            or self.judge_missing(
+                unjustified.orphans,
+                lambda event: f"{self.wording.did(event)}, but no broadcast of it is logged",
             )
         )
 
@@ -322,8 +321,9 @@ class _Broadcast(Judge):
     def undelivered(self, events: Iterable[Event]) -> Judgement | None:
         """Judge whether every correct destination has delivered the messages of `events`."""
         lost = [event for event in events if event.value in self.lost] if self.lost else []
-        return self.lacking(
-            lost, lambda event: self.unanswered(event, self.missing(event.value), "delivered it")
+        return self.judge_missing(
+            lost,
+            lambda event: self.wording.unanswered(event, self.missing(event.value), "delivered it"),
         )
 
     def skipped(self, receivers: Iterable[Process], destinations: _Addresses) -> Iterator[Witness]:
@@ -426,10 +426,10 @@ class _Broadcast(Judge):
         while rest is not None:
             cause, effect, rest = rest
             pairs.append((cause, effect))
-        order, events = self.in_order(pairs)
+        order, events = self.wording.in_order(pairs)
         late = self.receivers.get(skipped.value, {}).get(delivery.process)
         relation = "before" if late else "without"
-        text = f"{order}, but {self.did(delivery)} {relation} {self.value(skipped)}"
+        text = f"{order}, but {self.wording.did(delivery)} {relation} {self.wording.value(skipped)}"
         return Witness(text, (*events, delivery, late) if late else (*events, delivery))
 
     def order_cycle(self, processes: Collection[Process]) -> Witness | None:
@@ -437,8 +437,7 @@ class _Broadcast(Judge):
         orders = {process: self.firsts[process] for process in processes}
         if not self.shared or _are_prefixes(orders.values()):
             return None
-        deliveries = Counter(map(self.key, chain.from_iterable(orders.values())))
-        return self.cycle(orders, deliveries, counts_outputs=True)
+        return self.output_order_cycle(orders)
 
     def inversions(self, processes: Collection[Process]) -> Iterator[Witness]:
         """Yield two messages that two processes deliver in opposite orders."""
@@ -455,7 +454,7 @@ class _Broadcast(Judge):
                     previous = latest.get(other, event)
                     if ranks[other][previous.value] > ranks[other][event.value]:
                         opposite = (receivers[other], self.receivers[previous.value][other])
-                        yield self.in_order([(previous, event), opposite])
+                        yield self.wording.in_order([(previous, event), opposite])
                     latest[other] = event
 
     def divergences(self, addresses: _Addresses) -> Iterator[Witness]:
@@ -487,9 +486,8 @@ class _Broadcast(Judge):
             for position, (one, other) in enumerate(zip(ours, theirs, strict=False), 1):
                 if one.value != other.value:
                     scope = " of the messages addressed to both" if is_multicast else ""
-                    text = (
-                        f"at position {position:,}{scope}, {self.did(one)}, but {self.did(other)}"
-                    )
+                    contrast = self.wording.contrast(one, other)
+                    text = f"at position {position:,}{scope}, {contrast}"
                     yield Witness(text, (one, other))
 
     def shared_pairs(self, ours: Iterable[Process], theirs: Collection[Process]) -> Iterator[bool]:

@@ -28,7 +28,7 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator
 from itertools import islice
 
-from modelcheck.conformance.guarantees.judge import Judge, violation
+from modelcheck.conformance.guarantees.judge import Judge, Wording, violation
 from modelcheck.conformance.guarantees.run import (
     Event,
     Judgement,
@@ -51,7 +51,8 @@ def judge_consensus(run: Run) -> dict[str, Judgement]:
 
 class _Consensus(Judge):
     def __init__(self, run: Run) -> None:
-        super().__init__(run, input_verb="proposed", output_verb="decided", output_noun="decision")
+        wording = Wording(run, input_verb="proposed", output_verb="decided", output_noun="decision")
+        super().__init__(run, wording)
         self.decisions: defaultdict[Hashable, list[Event]] = defaultdict(list)
         """The decisions of each instance that has any."""
         self.starts: dict[Hashable, Event] = {}
@@ -86,17 +87,20 @@ class _Consensus(Judge):
 
     def second_decisions(self) -> Iterator[Witness]:
         for first, second in self.repeated(lambda event: event.instance, self.outputs):
-            yield Witness(f"{self.did(first)}, and then {self.value(second)}", (first, second))
+            yield Witness(
+                f"{self.wording.did(first)}, and then {self.wording.value(second)}", (first, second)
+            )
 
     def validity(self) -> Judgement | None:
         """Judge the decisions that no proposal justifies; return `None` if there are none."""
-        orphans, cycle = self.unfounded()
-        if cycle is not None:
+        unjustified = self.unjustified_outputs()
+        if (cycle := unjustified.cycle) is not None:
             # Every logged proposal of the value depends on a decision in the cycle.  But unlike a
             # message, a value may have several proposers, and another may not be logged yet.
             return Judgement("violated" if self.run.is_complete else "outstanding", (cycle,))
-        return self.lacking(
-            orphans, lambda event: f"{self.did(event)}, but no proposal of it is logged"
+        return self.judge_missing(
+            unjustified.orphans,
+            lambda event: f"{self.wording.did(event)}, but no proposal of it is logged",
         )
 
     def conflicts(self, processes: Collection[Process]) -> Iterator[Witness]:
@@ -112,7 +116,7 @@ class _Consensus(Judge):
             for one in (*events[:1], *islice(differing, 1)):
                 for other in events:
                     if one.process != other.process and one.value != other.value:
-                        yield Witness(f"{self.did(one)}, but {self.did(other)}", (one, other))
+                        yield Witness(self.wording.contrast(one, other), (one, other))
 
     def deciders(self) -> Iterator[set[Process]]:
         """Yield the processes that decide, for each instance that has a decision."""
@@ -126,12 +130,12 @@ class _Consensus(Judge):
             return (process for process in self.correct if process not in deciders)
 
         def explain(start: Event) -> str:
-            return self.unanswered(start, undecided(start), "decided")
+            return self.wording.unanswered(start, undecided(start), "decided")
 
         # A process may be named 0, so test for an item and not for its truth.
         unfinished = [
             start for start in self.starts.values() if any(True for _ in undecided(start))
         ]
-        return self.lacking(unfinished, explain) or self.holds(
+        return self.judge_missing(unfinished, explain) or self.holds(
             [self.correct], "no process is correct"
         )

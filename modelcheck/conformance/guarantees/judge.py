@@ -10,18 +10,18 @@ comparison that could have failed, the guarantee holds trivially, which `--stric
 `agreement` in consensus, a witness is two different decisions, and a comparison is an instance in
 which two correct processes decide.
 
-A guarantee that demands an event uses `lacking` in place of `violation`, since a log that stops
-early does not prove that the event never happens.
+A guarantee that demands an event uses `judge_missing` in place of `violation`, since a log that
+stops early does not prove that the event never happens.
 
 `tests/differential/conformance/test_log_guarantees.py` compares both judges with naive definitions.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
-from typing import Final
+from typing import Final, NamedTuple
 
 from modelcheck.conformance.guarantees.run import (
     Event,
@@ -69,18 +69,79 @@ def with_implications(verdicts: Mapping[str, Judgement]) -> dict[str, Judgement]
     return closed
 
 
+class Wording:
+    """Writes the sentences of witnesses.  No verdict depends on this class."""
+
+    def __init__(self, run: Run, *, input_verb: str, output_verb: str, output_noun: str) -> None:
+        """For consensus, the three words are "proposed", "decided" and "decision"."""
+        self._run = run
+        self._input_verb = input_verb
+        self._output_verb = output_verb
+        self.output_noun = output_noun
+
+    def name(self, receiver: Hashable) -> str:
+        """Return the name of a process or a consumer group."""
+        if isinstance(receiver, Group):
+            return f"group {receiver.name}"
+        return self._run.process_text(receiver)
+
+    def value(self, event: Event) -> str:
+        """Describe the value of an event, as in "1 in instance 7"."""
+        text = self._run.value_text
+        instance = "" if event.instance is None else f" in instance {text(event.instance)}"
+        return f"{text(event.value)}{instance}"
+
+    def did(self, event: Event) -> str:
+        """Describe an event, as in "a decided 1 in instance 7"."""
+        who = self._run.process_text(event.process)
+        verb = self._output_verb if event.is_output else self._input_verb
+        return f"{who} {verb} {self.value(event)}"
+
+    def contrast(self, one: Event, other: Event) -> str:
+        """Describe two events that conflict, as in "a decided 1, but b decided 2"."""
+        return f"{self.did(one)}, but {self.did(other)}"
+
+    def in_order(self, pairs: Iterable[tuple[Event, Event]]) -> Witness:
+        """Describe pairs of events of one process each, as in "a delivered 1 before 2"."""
+        clauses: list[str] = []
+        events: list[Event] = []
+        for first, second in pairs:
+            verb = "" if second.is_output else f"it {self._input_verb} "
+            clauses.append(f"{self.did(first)} before {verb}{self.value(second)}")
+            events += (first, second)
+        return Witness(", and ".join(clauses), tuple(events))
+
+    def unanswered(self, event: Event, processes: Iterable[Process], output: str) -> str:
+        """Say who owes an output, as in "a proposed 1, but b and 2 more have not decided".
+
+        `processes` must not be empty.  `output` is the text that follows "not".
+        """
+        first, *others = sorted(map(self.name, processes))
+        who = f"{first} and {len(others):,} more have" if others else f"{first} has"
+        return f"{self.did(event)}, but {who} not {output}"
+
+
+class UnjustifiedOutputs(NamedTuple):
+    """The two ways in which an output can lack a cause."""
+
+    orphans: list[Event]
+    """One output for each value that has no input at all."""
+    cycle: Witness | None
+    """A cycle in happened-before: each output has an input, but only after an output of the cycle.
+
+    The shortest is a process that delivers 1 and only then broadcasts it.
+    """
+
+
 class Judge:
     """What broadcast and consensus share: inputs, and outputs that must follow them."""
 
     key: Callable[[Event], Hashable] = attrgetter("instance", "value")
     """What an output has in common with its input.  Broadcast overrides it with the value alone."""
 
-    def __init__(self, run: Run, *, input_verb: str, output_verb: str, output_noun: str) -> None:
-        """Index the run.  The words are for reports, as in "proposed", "decided" and "decision"."""
+    def __init__(self, run: Run, wording: Wording) -> None:
         self.run = run
-        self._input_verb = input_verb
-        self._output_verb = output_verb
-        self._output_noun = output_noun
+        self.wording = wording
         self.crashed = frozenset(run.crashed)
         self.outputs = {process: outputs_of(events) for process, events in run.sequences.items()}
         self.inputs = {process: inputs_of(events) for process, events in run.sequences.items()}
@@ -101,40 +162,16 @@ class Judge:
         to its plain form, so `uniform_agreement` is trivial in a run without a crash.
         """
         if not any(self.outputs.values()):
-            return Judgement("vacuous", reason=f"no {self._output_noun} is logged")
+            return Judgement("vacuous", reason=f"no {self.wording.output_noun} is logged")
         return Judgement("holds", reason=None if any(comparisons) else reason)
 
     def if_crashed(self, reason: str) -> str:
         """Return why a uniform guarantee is trivial: `reason`, unless nothing crashed at all."""
         return reason if self.crashed else "no process fails"
 
-    def name(self, receiver: Hashable) -> str:
-        if isinstance(receiver, Group):
-            return f"group {receiver.name}"
-        return self.run.process_text(receiver)
-
-    def value(self, event: Event) -> str:
-        text = self.run.value_text
-        instance = "" if event.instance is None else f" in instance {text(event.instance)}"
-        return f"{text(event.value)}{instance}"
-
-    def did(self, event: Event) -> str:
-        """Describe an event, as in "a decided 1 in instance 7"."""
-        who = self.run.process_text(event.process)
-        verb = self._output_verb if event.is_output else self._input_verb
-        return f"{who} {verb} {self.value(event)}"
-
-    def in_order(self, pairs: Iterable[tuple[Event, Event]]) -> Witness:
-        """Describe pairs of events of one process each, as in "a delivered 1 before 2"."""
-        clauses: list[str] = []
-        events: list[Event] = []
-        for first, second in pairs:
-            verb = "" if second.is_output else f"it {self._input_verb} "
-            clauses.append(f"{self.did(first)} before {verb}{self.value(second)}")
-            events += (first, second)
-        return Witness(", and ".join(clauses), tuple(events))
-
-    def lacking(self, events: Sequence[Event], explain: Callable[[Event], str]) -> Judgement | None:
+    def judge_missing(
+        self, events: Sequence[Event], explain: Callable[[Event], str]
+    ) -> Judgement | None:
         """Judge `events`, each of which demands an event that the run lacks.
 
         Return `None` if there are none.  `explain` gives the sentence of an event's witness.
@@ -145,15 +182,6 @@ class Judge:
         return Judgement(
             "violated" if self.run.is_complete else "outstanding", witnesses, len(events)
         )
-
-    def unanswered(self, event: Event, processes: Iterable[Process], output: str) -> str:
-        """Say who owes an output, as in "a proposed 1, but b and 2 more have not decided".
-
-        `processes` must not be empty.  `output` is the text that follows "not".
-        """
-        first, *others = sorted(map(self.name, processes))
-        who = f"{first} and {len(others):,} more have" if others else f"{first} has"
-        return f"{self.did(event)}, but {who} not {output}"
 
     def repeated(
         self, key: Callable[[Event], Hashable], processes: Iterable[Process]
@@ -166,12 +194,8 @@ class Judge:
                     yield previous[key(event)], event
                 previous[key(event)] = event
 
-    def unfounded(self) -> tuple[list[Event], Witness | None]:
-        """Return an output for each value that has no input, and any cycle in happened-before.
-
-        In a cycle, each output has an input, but only one that follows another output of the cycle.
-        The shortest is a process that delivers 1 and only then broadcasts it.
-        """
+    def unjustified_outputs(self) -> UnjustifiedOutputs:
+        """Find the outputs that no input can have caused."""
         key_of = self.key
         # One input justifies an output, however many processes propose that value.
         inputs_needed = dict.fromkeys(map(key_of, all_events(self.inputs)), 1)
@@ -181,10 +205,18 @@ class Judge:
                 orphans.setdefault(key, event)
         cycle = None
         if self.has_relay:
-            cycle = self.cycle(self.run.sequences, inputs_needed, counts_outputs=False)
-        return list(orphans.values()), cycle
+            cycle = self._find_cycle(self.run.sequences, inputs_needed, counts_outputs=False)
+        return UnjustifiedOutputs(list(orphans.values()), cycle)
 
-    def cycle(
+    def output_order_cycle(self, orders: Mapping[Process, Sequence[Event]]) -> Witness | None:
+        """Return a cycle in the union of the `orders`, if there is one.
+
+        Requires: each order has only outputs, and no `key` twice.
+        """
+        output_counts = Counter(map(self.key, all_events(orders)))
+        return self._find_cycle(orders, output_counts, counts_outputs=True)
+
+    def _find_cycle(
         self,
         sequences: Mapping[Process, Sequence[Event]],
         counts: Mapping[Hashable, int],
@@ -227,22 +259,31 @@ class Judge:
                     ready += waiting.pop(key)
         if not blocked:
             return None
-        # The cursors now hold the events that were never reached.  Each blocked process waits for
-        # one of them, whose process is blocked too, so following these edges must close a cycle.
+        # The cursors now hold the events that were never reached.
         awaited = {
             key_of(event): event
             for events in cursors.values()
             for event in events
             if event.is_output == counts_outputs and key_of(event) in waiting
         }
-        path: dict[Process, Event] = {}
-        process = next(process for process in sequences if process in blocked)
-        while process not in path:
-            path[process] = awaited[key_of(blocked[process])]
-            process = path[process].process
-        loop_start = list(path).index(process)
-        loop = list(path.values())[loop_start:]
-        return self.in_order((blocked[event.process], event) for event in reversed(loop))
+        start = next(process for process in sequences if process in blocked)
+        loop = _wait_for_cycle(start, lambda process: awaited[key_of(blocked[process])])
+        return self.wording.in_order((blocked[event.process], event) for event in reversed(loop))
+
+
+def _wait_for_cycle(start: Process, awaited_by: Callable[[Process], Event]) -> list[Event]:
+    """Follow the wait-for graph from a blocked process, and return the awaited events on a cycle.
+
+    Each blocked process waits for an event that was never reached.  The process of that event is
+    therefore blocked too, so the path must eventually return to a process that it has visited.
+    """
+    path: dict[Process, Event] = {}
+    process = start
+    while process not in path:
+        path[process] = awaited_by(process)
+        process = path[process].process
+    loop_start = list(path).index(process)
+    return list(path.values())[loop_start:]
 
 
 def violation(witnesses: Iterable[Witness | None]) -> Judgement | None:
