@@ -55,10 +55,11 @@ from modelcheck.conformance.guarantees.history import (
     count_retries,
     judge_history,
 )
-from modelcheck.conformance.guarantees.maelstrom import expand_calls
+from modelcheck.conformance.guarantees.maelstrom import expand_jepsen_calls
 from modelcheck.conformance.guarantees.run import Parts
 from modelcheck.conformance.logs.files import list_inferences
-from modelcheck.conformance.logs.patterns import WHOLE_LINE, advise_patterns
+from modelcheck.conformance.logs.messages import advise_patterns
+from modelcheck.conformance.logs.patterns import WHOLE_LINE
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.host.overrun import enforced
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
@@ -66,12 +67,10 @@ from modelcheck.logs.entries import (
     Assumption,
     LogFile,
 )
-from modelcheck.logs.errors import UnknownKey
 from modelcheck.report.errors import NoResult
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.results.conformance import Counts, Skipped
 from modelcheck.runner.exit_status import InconclusiveError
-from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
 
@@ -228,7 +227,7 @@ def _prepare_entries(
 
     Return the request with its promises normalised, and with the crashes that a Jepsen log implies.
     """
-    crashed = (*request.crashed, *_expand_jepsen_calls(files, request, extractor))
+    crashed = (*request.crashed, *expand_jepsen_calls(files, request, extractor))
     request = replace(request, promises=promises.normalise(request.promises), crashed=crashed)
     # This renames the entries that `--ignore` matches, so that they need no ID and are no copies.
     unread_keys.drop_ignored(files, request)
@@ -275,27 +274,6 @@ def _resolve_processes(
     crashed = consumers.select_processes("--crashed", request.crashed, extractor.processes)
     senders = consumers.select_processes("--senders", request.senders, extractor.processes)
     return replace(request, crashed=crashed, senders=senders)
-
-
-def _expand_jepsen_calls(
-    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
-) -> list[str]:
-    """Turn a log of calls and returns into broadcast events; return who must count as crashed."""
-    call_log = next((file for file in files if file.is_history), None)
-    if not call_log:
-        return []
-    names = sorted({*call_log.names()})
-    if len(files) > 1:
-        if "broadcast" in names:
-            raise ConfigError(UnknownKey(f"`{call_log.path}` is a whole run", "classify it alone"))
-        return []
-    check_names("--broadcast", request.broadcast, "call", names)
-    check_names("--deliver", request.deliver, "call", names)
-    options_name_calls = bool(request.broadcast or request.deliver)
-    uses_default_calls = "broadcast" in names and not request.mapping
-    if options_name_calls or uses_default_calls:
-        return expand_calls(call_log, extractor, request)
-    return []
 
 
 def _check_topic_key(files: Sequence[LogFile], request: ClassifyRequest, parts: Parts) -> None:

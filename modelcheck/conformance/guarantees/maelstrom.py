@@ -2,7 +2,7 @@
 
 A history of Maelstrom or Jepsen has no deliveries.  It has clients, each of which stands for its
 node, that call `broadcast` with a message, and `read` to get all the messages of the node.
-`command._expand_jepsen_calls` calls `expand_calls` before any event is extracted.
+`command.py` calls `expand_jepsen_calls` before any event is extracted.
 
 A read *delivers* the messages that its client has not read before:
 
@@ -27,27 +27,52 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from modelcheck.conformance.guarantees.consumers import matching
+from modelcheck.conformance.guarantees.errors import check_names
 from modelcheck.conformance.guarantees.extraction import Extractor, comparison_key
 from modelcheck.conformance.guarantees.run import (
     ORDERS,
 )
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import Assumption, CallStatus, Entry, LogFile
-from modelcheck.logs.errors import UncheckedValue, entry_span
+from modelcheck.logs.errors import UncheckedValue, UnknownKey, entry_span
 from modelcheck.source.diagnostic import ConfigError
 
 _NEED_FINAL_READS: Final = ("validity", "at_least_once", "agreement", "uniform_agreement")
 """Without a client's final read, a message that it lacks may only have arrived later."""
 
 
-def expand_calls(file: LogFile, extractor: Extractor, request: ClassifyRequest) -> list[str]:
+def expand_jepsen_calls(
+    files: Sequence[LogFile], request: ClassifyRequest, extractor: Extractor
+) -> list[str]:
+    """Turn a log of calls and returns into broadcast events, and leave other logs alone.
+
+    Return the invented processes, which the caller must treat as crashed.  Raises: `ConfigError`.
+    """
+    call_log = next((file for file in files if file.is_history), None)
+    if not call_log:
+        return []
+    names = sorted({*call_log.names()})
+    if len(files) > 1:
+        if "broadcast" in names:
+            raise ConfigError(UnknownKey(f"`{call_log.path}` is a whole run", "classify it alone"))
+        return []
+    check_names("--broadcast", request.broadcast, "call", names)
+    check_names("--deliver", request.deliver, "call", names)
+    options_name_calls = bool(request.broadcast or request.deliver)
+    uses_default_calls = "broadcast" in names and not request.mapping
+    if options_name_calls or uses_default_calls:
+        return _expand_calls(call_log, extractor, request)
+    return []
+
+
+def _expand_calls(file: LogFile, extractor: Extractor, request: ClassifyRequest) -> list[str]:
     """Replace the broadcasts and reads in `file` by events, and add its clients to `extractor`.
 
-    Return the invented processes, which the caller must treat as crashed.
+    Return the invented processes.
     Raises: `ConfigError` if a call that should deliver is not a `read` of a list.
     """
     send_names = request.broadcast or ("broadcast",)
@@ -59,19 +84,11 @@ def expand_calls(file: LogFile, extractor: Extractor, request: ClassifyRequest) 
     _join_clients(calls, file)
     extractor.processes.update(call.process for call in calls)
 
-    workload = _Workload()
-    for call in calls:
-        if matching(request.ignored, [call.name]):
-            continue
-        if call.name in send_names and call.outcome is not CallStatus.FAILED:
-            workload.sends.add(call)
-        if call.name in read_names and call.outcome is CallStatus.RETURNED:
-            workload.add_read(call)
-
+    workload = _Workload(calls, send_names, read_names, request.ignored)
     # In a history, `--message-key` is a path that starts at the call's `value`.
     key = "value" if request.message_key else "message"
     others = [call for call in file.entries if call.name not in (*send_names, *read_names)]
-    file.entries[:] = [*others, *workload.events(calls, key)]
+    file.entries[:] = [*others, *workload.events(key)]
 
     extractor.undecidable |= dict.fromkeys(ORDERS, "a read returns a set, which has no order")
     excused = matching([*request.crashed, *request.senders], extractor.processes)
@@ -83,34 +100,45 @@ def expand_calls(file: LogFile, extractor: Extractor, request: ClassifyRequest) 
 
 
 class _Workload:
-    """The broadcasts that did not fail, and the reads that returned."""
+    """The broadcasts that did not fail, and the reads that returned.  It never changes."""
 
-    def __init__(self) -> None:
-        self.sends: set[Entry] = set()
+    def __init__(
+        self,
+        calls: list[Entry],
+        send_names: Sequence[str],
+        read_names: Sequence[str],
+        ignored: Sequence[str],
+    ) -> None:
+        """Index the `calls`, which must be in the order of their starts."""
+        self._calls = calls
+        self._sends: set[Entry] = set()
         self._results: dict[Entry, list[object]] = {}
         """The messages of each read."""
         self._last_reads: dict[str, Entry] = {}
         """The latest read of each client."""
         self._visible: dict[str, object] = {}
         """The messages that any read has, by `comparison_key`."""
+        for call in calls:
+            if matching(ignored, [call.name]):
+                continue
+            if call.name in send_names and call.outcome is not CallStatus.FAILED:
+                self._sends.add(call)
+            if call.name in read_names and call.outcome is CallStatus.RETURNED:
+                self._results[call] = messages = _result(call)
+                self._last_reads[call.process] = call
+                self._visible |= {comparison_key(message): message for message in messages}
 
-    def add_read(self, read: Entry) -> None:
-        """Record a read, which must be later than those that were added before."""
-        self._results[read] = messages = _result(read)
-        self._last_reads[read.process] = read
-        self._visible |= {comparison_key(message): message for message in messages}
-
-    def events(self, calls: list[Entry], key: str) -> Iterator[Entry]:
+    def events(self, key: str) -> Iterator[Entry]:
         """Yield the events of the calls in their order, each with its message under `key`."""
         kept = {client: self._copies(read) for client, read in self._last_reads.items()}
         delivered: defaultdict[str, Counter[str]] = defaultdict(Counter)
-        for call in calls:
+        for call in self._calls:
             client, value = call.process, call.fields.get("value")
             # A broadcast that timed out took effect only if some read shows it.
             has_effect = (
                 call.outcome is CallStatus.RETURNED or comparison_key(value) in self._visible
             )
-            if call in self.sends and has_effect:
+            if call in self._sends and has_effect:
                 yield Entry(*call.origin, client, "broadcast", {key: value})
             new_copies = self._copies(call) - delivered[client]
             delivered[client].update(new_copies)
@@ -124,7 +152,7 @@ class _Workload:
 
     def finished_clients(self) -> set[str]:
         """Return the clients that start a read after the last broadcast has started."""
-        last_send = max((send.position for send in self.sends), default=-1)
+        last_send = max((send.position for send in self._sends), default=-1)
         return {client for client, read in self._last_reads.items() if read.position > last_send}
 
 

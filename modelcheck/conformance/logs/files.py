@@ -17,11 +17,13 @@ from typing import Final, NamedTuple
 
 from modelcheck.conformance.logs import (
     journal,
+    messages,
     patterns,
     pids,
     plain_text,
     rotation,
     scanner,
+    structured,
     templates,
     text_formats,
 )
@@ -401,8 +403,9 @@ class _Reader:
             )
         part = self._collect(file, self._objects(lines, file, namer), headers, times)
         if namer and file.format != "text":
+            rewriter = structured.RecordRewriter(namer, file, self.keys.event_key)
             for number, record in part.objects():
-                namer.name_record(record, number, file, self.keys.event_key)
+                rewriter.rewrite(record, number)
         self._note_sources(part, lines, headers)
         self._note_unread_events(part, lines, process)
         if is_cut and not file.is_truncated:
@@ -416,7 +419,7 @@ class _Reader:
             namer.unmatched.look_for_words(lines, file.path)
         if self.parser:
             return scanner.scan_with_parser(lines, file, self.parser)
-        if namer and namer.is_text(lines, file):
+        if namer and plain_text.is_plain_text(lines, file, namer):
             return plain_text.scan_text(lines, file, namer)
         return _scan(lines, file, self.keys)
 
@@ -472,7 +475,7 @@ class _Reader:
         for name, number in keyless.items():
             self.keyless.append(_KeylessEvent(process, name, Origin(file.path, number)))
         if keyless or not records:
-            file.shapes = patterns.count_shapes(lines[:_SAMPLE_LINES])
+            file.shapes = messages.count_shapes(lines[:_SAMPLE_LINES])
 
     def check_keyless_events(self, files: Sequence[LogFile]) -> None:
         """Raise `ConfigError` if a process logs an event only in a form that is not read."""
@@ -483,7 +486,7 @@ class _Reader:
                 key = self.keys.event_key or "event"
                 advice = f"log `{key}={name}` and pairs, or give a parser with --map"
                 if name in patterns.EVENTS:
-                    advice = f"{patterns.advise_patterns(files)}; or {advice}"
+                    advice = f"{messages.advise_patterns(files)}; or {advice}"
                 raise ConfigError(UnknownKey(problem, advice, span=line_span(*origin)))
 
 

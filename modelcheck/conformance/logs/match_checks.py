@@ -33,11 +33,8 @@ from typing import Final
 from modelcheck.conformance.logs.ignore_options import is_pair_glob, matches_any, skipping_glob
 from modelcheck.conformance.logs.keys import Record
 from modelcheck.conformance.logs.matched_line import MatchedLine, unquoted
-from modelcheck.conformance.logs.patterns import (
-    ARGUMENTS,
-    Template,
-    shape,
-)
+from modelcheck.conformance.logs.messages import ARGUMENTS, shape
+from modelcheck.conformance.logs.patterns import Template
 from modelcheck.conformance.logs.prefixes import (
     count_fields,
     prefix_end,

@@ -30,10 +30,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from modelcheck.conformance.logs.keys import Record, leaves
-from modelcheck.conformance.logs.patterns import (
-    ARGUMENTS,
-    Template,
-)
+from modelcheck.conformance.logs.messages import ARGUMENTS
+from modelcheck.conformance.logs.patterns import Template
 from modelcheck.conformance.logs.prefixes import (
     COLOUR,
     prefix_level,

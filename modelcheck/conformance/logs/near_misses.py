@@ -25,7 +25,8 @@ from os.path import commonprefix
 from typing import Final, TypeAlias
 
 from modelcheck.conformance.logs.ignore_options import ignore_text_option
-from modelcheck.conformance.logs.patterns import EVENTS, MAX_QUOTED_LENGTH
+from modelcheck.conformance.logs.messages import MAX_QUOTED_LENGTH
+from modelcheck.conformance.logs.patterns import EVENTS
 from modelcheck.conformance.logs.shapes import (
     VARIABLE,
 )

@@ -1,4 +1,4 @@
-"""Compile the patterns of `--broadcast` and `--deliver` to regular expressions, and suggest some.
+"""Compile the patterns of `--broadcast` and `--deliver` to regular expressions.
 
 A pattern is literal text with placeholders.  One without any is a plain *name* of an event.
 
@@ -23,24 +23,10 @@ Tests: `tests/cli/test_classify_patterns.py`.  These two pin what a pattern acce
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from functools import lru_cache
 from typing import Final
 
-from modelcheck.conformance.logs import prefixes, shapes
-from modelcheck.conformance.logs.prefixes import (
-    COLOUR,
-    prefix_end,
-)
-from modelcheck.conformance.logs.shapes import (
-    VARIABLE,
-)
-from modelcheck.logs.entries import (
-    LogFile,
-    all_entries,
-)
+from modelcheck.conformance.logs import prefixes
 from modelcheck.logs.errors import UnknownKey, excerpt
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import shell_quote
@@ -49,16 +35,8 @@ WHOLE_LINE: Final = "{message...}"
 """The pattern that takes every line.  It is never compiled: see `EventNamer.line_event`."""
 WHOLE_LINE_ADVICE: Final = f"if each line is one message, the pattern is {shell_quote(WHOLE_LINE)}"
 EVENTS: Final = ("broadcast", "deliver")
-MAX_QUOTED_LENGTH: Final = 120
-"""How many characters of a logged message a report shows."""
-ARGUMENTS: Final = re.compile(
-    r"(?:\s\[[\w.]+\]\s+)?"  # structlog puts the logger's name between a message and its pairs.
-    r"(?:(?P<bracket>[(\[])?(?<![\w.@-])(?=[\w.@-]+=)"  # `key=`, perhaps after a bracket
-    r'|(?=\{"))'  # or a JSON object
-)
-"""Ends where the *arguments* of a message begin: the pairs or the JSON object after its words."""
 
-_VERBS: Final = {
+VERBS: Final = {
     "broadcast": ("broadcast", "publish", "enqueu", "produc", "send", "sent"),
     "deliver": ("deliver", "process", "succe", "done", "appl", "handl", "consum", "receiv"),
 }
@@ -124,7 +102,7 @@ class Template:
     near: re.Pattern[str]
     """Finds the stem or the longest literal in lower-case text: see `near_misses.py`.
 
-    The longest literal serves patterns whose verb is not in `_VERBS`, as in other languages.
+    The longest literal serves patterns whose verb is not in `VERBS`, as in other languages.
     """
     verb_wildcard: int | None
     """The number of the group of a `*` directly before the verb, as in `* got {message}`."""
@@ -176,7 +154,7 @@ def compile_pattern(event: str, text: str) -> Template:
         regex += _LAST_WILDCARD
         keys.append("")
 
-    verb_regex = "|".join(_VERBS[event])
+    verb_regex = "|".join(VERBS[event])
     stem = next((phrase for phrase in phrases if re.search(verb_regex, phrase)), phrases[0])
     longest = max(phrases, key=len)
     return Template(
@@ -271,56 +249,3 @@ def _at_word_start(regex: str) -> str:
 def _phrase_regex(phrase: str) -> str:
     """Find a phrase even within a word, unless it is one letter, as in `d {message}`."""
     return rf"\b{phrase}\b" if len(phrase) == 1 and phrase.isalnum() else re.escape(phrase)
-
-
-# --- The shapes of messages, and advice for a log whose events have no patterns yet
-
-
-@lru_cache(maxsize=4096)
-def shape(message: str) -> str:
-    """Return what the lines of one logging call share: `got * in *` for `got 7 in 3ms ok=1`.
-
-    `match_checks.py` compares shapes to decide whether two matches are the same event, so masking
-    more here makes it accept more lines.
-    """
-    return VARIABLE.sub("*", ARGUMENTS.split(message, 1)[0]).strip(" \t.,;:|-")
-
-
-def event_name(message: str) -> str:
-    """Return the name under which a message is counted: a single word as it is, or its shape."""
-    return shape(message) if " " in message else message
-
-
-def count_shapes(lines: Iterable[str]) -> Counter[str]:
-    """Count the shapes of the messages in lines of text, apart from indented ones."""
-    plain = (COLOUR.sub("", line) for line in lines if line[:1].strip())
-    return Counter(shape(line[prefix_end(line) :]) for line in plain)
-
-
-def advise_patterns(files: Sequence[LogFile], names: Counter[str] | None = None) -> str:
-    """Return advice on the two options, with the commonest events of `files` and of `names`.
-
-    `names` counts the unread events whose entries extraction has already removed from `files`.
-    """
-    counts = sum((file.shapes for file in files), Counter[str]())
-    counts.update(event_name(entry.name) for entry in all_entries(files))
-    counts.update(event_name(name) for name in Counter(names).elements())
-    common = [
-        name for name, _ in counts.most_common(shapes.FEW) if 0 < len(name) < MAX_QUOTED_LENGTH
-    ]
-
-    def example(event: str) -> str:
-        for verb in _VERBS[event]:
-            for name in common:
-                if verb in name.lower():
-                    return shell_quote(name.replace("*", "{message}", 1))
-        return "NAME"
-
-    broadcast, deliver = example("broadcast"), example("deliver")
-    advice = f"name the events, as in --broadcast {broadcast} --deliver {deliver}"
-    advice += ", and the ID with `{message}` in the pattern or with --message-key"
-    if deliver == "NAME":
-        advice += f"; {WHOLE_LINE_ADVICE}"
-    if common:
-        advice += "; the log has " + ", ".join(f"`{name}` ({counts[name]:,})" for name in common)
-    return advice

@@ -1,6 +1,6 @@
 """Turn lines of plain text into *records*, the dicts that a log of JSON would have had.
 
-`files.py` calls `scan_text` for a file in which the patterns of `mc classify` match plain text.  A
+`files.py` calls `scan_text` if `is_plain_text` finds that the patterns mostly match plain text.  A
 line has a *prefix*, which its logger wrote, and then a message.  `prefix_end` guesses the boundary.
 
     INFO [a] pid=4 app.py:12: got 7 size=2
@@ -26,15 +26,63 @@ Tests: `tests/cli/test_classify_patterns.py` and `tests/cli/test_classify_source
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Mapping, Sequence
 
 from modelcheck.conformance.logs import prefixes, scanner
 from modelcheck.conformance.logs.keys import PREFIX, Record
-from modelcheck.conformance.logs.patterns import shape
+from modelcheck.conformance.logs.match_checks import is_source_code, line_error
+from modelcheck.conformance.logs.messages import shape
 from modelcheck.conformance.logs.prefixes import COLOUR, FIELD, LOCATION, PAIR, prefix_end
 from modelcheck.conformance.logs.templates import EventMatch, EventNamer
 from modelcheck.conformance.logs.text_formats import untyped
 from modelcheck.logs.entries import LogFile, Skip
+from modelcheck.logs.events import Origin
+
+
+def is_plain_text(lines: Sequence[str], file: LogFile, namer: EventNamer) -> bool:
+    """Return whether to read a file as plain text, rather than as JSON, logfmt or CSV.
+
+    Each line with a match votes: `INFO got 7` for text, and `msg="got 7"` against it.
+    Raises: `ConfigError` if the file is read as JSON, but a line of text in it is an event.
+    """
+    in_text: dict[int, str] = {}
+    in_values = in_json = 0
+    for number, line in enumerate(lines, 1):
+        plain = COLOUR.sub("", line)
+        for template, match in namer.search(plain)[:1]:
+            namer.unmatched.note_sighting(template, file.path, number, plain)
+            if is_source_code(match):
+                continue
+            if '":' in template.text:  # It spells out JSON's syntax, so it is in no value.
+                in_text[number] = plain
+            elif plain.startswith('{"'):
+                in_json += 1
+            elif _is_in_value(match):
+                in_values += 1
+            else:
+                in_text[number] = plain
+    if namer.line_event or len(in_text) > in_values + in_json:
+        return True
+    if in_json:
+        _reject_events_in_text(in_text, file, namer)
+    return False
+
+
+def _reject_events_in_text(lines: Mapping[int, str], file: LogFile, namer: EventNamer) -> None:
+    """Raise `ConfigError` for an event in `lines`, which the reader of JSON would skip."""
+    for number, line in lines.items():
+        if namer.match(line, prefix_end(line), number, file):
+            problem = "a pattern matches a line of plain text among lines of JSON"
+            advice = "log all events in one format, or skip the line with --ignore '*WORDS*'"
+            raise line_error(problem, advice, Origin(file.path, number))
+
+
+def _is_in_value(match: re.Match[str]) -> bool:
+    """Return whether a match is quoted, or starts a value of logfmt or a cell of CSV."""
+    before = match.string[: match.start()]
+    is_quoted = before.count('"') % 2 == 1
+    return is_quoted or before.endswith(("=", "='", ",", ";"))
 
 
 def scan_text(lines: list[str], file: LogFile, namer: EventNamer) -> scanner.Objects:

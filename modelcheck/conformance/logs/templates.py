@@ -12,8 +12,9 @@ Whether a line is an event depends on that line and the options alone.  What is 
 lines can only cause an error, or an `Assumption`: a doubt that keeps `--strict` from passing.  So
 recording a line twice, or one that the caller then does not use, cannot make a faulty log pass.
 
-One `EventNamer` serves all the files of a log.  `files.py` asks `is_text` of each file, and then
-gives each line to `match` or each structured record to `name_record`.  Last, it calls `finish`.
+One `EventNamer` serves all the files of a log, whatever their formats.  `plain_text.py` gives it
+whole lines, and `structured.py` the messages in records of JSON, logfmt or CSV.  After the last
+file, `files.read_logs` calls `finish`, which reports what only the whole log can show.
 
 Tests: `tests/cli/test_classify_patterns.py` and `tests/cli/test_classify_seeded_faults.py`.
 """
@@ -22,33 +23,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from typing import NamedTuple
 
-from modelcheck.conformance.logs.keys import OTHER_EVENT_KEYS, USUAL_KEYS, Record
+from modelcheck.conformance.logs.keys import USUAL_KEYS, Record
 from modelcheck.conformance.logs.match_checks import (
     Contexts,
     IdCheck,
     Ignores,
     check_near_miss,
     check_success,
-    is_source_code,
-    line_error,
     rejection,
 )
 from modelcheck.conformance.logs.matched_line import MatchedLine, unquoted
+from modelcheck.conformance.logs.messages import event_name
 from modelcheck.conformance.logs.near_misses import NearMisses
-from modelcheck.conformance.logs.patterns import (
-    EVENTS,
-    WHOLE_LINE,
-    Template,
-    compile_pattern,
-    event_name,
-)
-from modelcheck.conformance.logs.prefixes import (
-    COLOUR,
-    prefix_end,
-)
+from modelcheck.conformance.logs.patterns import EVENTS, WHOLE_LINE, Template, compile_pattern
 from modelcheck.conformance.logs.shapes import (
     Shapes,
 )
@@ -78,8 +67,8 @@ class EventMatch(NamedTuple):
         record.update(self.captures)
 
 
-class _Doubts:
-    """Collects the signs that the user's patterns take too much or too little."""
+class _PatternAssumptions:
+    """Collects the signs that the user's patterns match too many lines or too few."""
 
     def __init__(self, given: Sequence[Template], varying_keys: Collection[str]) -> None:
         self._user_templates = given
@@ -123,7 +112,7 @@ class _Doubts:
             is_in_message = all(template.near.search(message.lower()) for template in similar)
             self._near_misses.add(message if is_in_message else text, origin)
 
-    def assumptions(self) -> Iterator[Assumption]:
+    def collect(self) -> Iterator[Assumption]:
         for matches in self._shapes.values():
             yield from matches.assumptions()
         if self._second_match:
@@ -187,8 +176,6 @@ class EventNamer:
         """Rejects an ID that seems cut short, as the `eu` of `got eu 7`."""
         self._contexts = Contexts()
         """Rejects a match with other words around it than the first had, as `got 8 too late`."""
-        self._event_keys: dict[tuple[str, str], str] = {}
-        """For a path and an event, the key of the records in which it is found."""
         self.discarded: dict[Origin, Mapping[str, str]] = {}
         """The unread text of each event with captures, which may be the rest of its ID.
 
@@ -196,91 +183,18 @@ class EventNamer:
         """
         self.unmatched = UnmatchedPatterns(given)
         """Rejects a pattern without events.  Its `note_` methods only word that error."""
-        self._doubts = _Doubts(given, varying_keys)
+        self._assumptions = _PatternAssumptions(given, varying_keys)
 
     def finish(self, files: Sequence[LogFile]) -> None:
         """Record what the patterns assumed.  Raises: `ConfigError` if one found no event."""
         self.unmatched.check_none_left(files)
         self._ignores.check_unambiguous()
         # Any file will do, since the report merges the assumptions of all.
-        files[0].assumptions.extend(self._doubts.assumptions())
+        files[0].assumptions.extend(self._assumptions.collect())
 
-    def is_text(self, lines: Sequence[str], file: LogFile) -> bool:
-        """Return whether to read a file as plain text, rather than as JSON, logfmt or CSV.
-
-        Each line with a match votes: `INFO got 7` for text, and `msg="got 7"` against it.
-        Raises: `ConfigError` if the file is read as JSON, but a line of text in it is an event.
-        """
-        in_text: dict[int, str] = {}
-        in_values = in_json = 0
-        for number, line in enumerate(lines, 1):
-            plain = COLOUR.sub("", line)
-            for template, match in self.search(plain)[:1]:
-                self.unmatched.note_sighting(template, file.path, number, plain)
-                if is_source_code(match):
-                    continue
-                if '":' in template.text:  # It spells out JSON's syntax, so it is in no value.
-                    in_text[number] = plain
-                elif plain.startswith('{"'):
-                    in_json += 1
-                elif _is_in_value(match):
-                    in_values += 1
-                else:
-                    in_text[number] = plain
-        if self.line_event or len(in_text) > in_values + in_json:
-            return True
-        if in_json:
-            self._reject_events_in_text(in_text, file)
-        return False
-
-    def _reject_events_in_text(self, lines: Mapping[int, str], file: LogFile) -> None:
-        """Raise `ConfigError` for an event in `lines`, which the reader of JSON would skip."""
-        for number, line in lines.items():
-            if self.match(line, prefix_end(line), number, file):
-                problem = "a pattern matches a line of plain text among lines of JSON"
-                advice = "log all events in one format, or skip the line with --ignore '*WORDS*'"
-                raise line_error(problem, advice, Origin(file.path, number))
-
-    def name_record(self, record: Record, number: int, file: LogFile, key: str | None) -> None:
-        """Set the `event` of a structured record, from `key` or else from the usual keys.
-
-        `{"msg": "got 7 n=2"}` becomes `{"n": "2", "message": "7", "event": "deliver"}` in place.
-        Since `msg` is then gone, `file` is told that it was there, and that it gave the event.
-        """
-        if key == "MESSAGE" and isinstance(record.get(key), list):
-            # `journalctl -o json` writes coloured text as an array of bytes.
-            with suppress(TypeError, ValueError):
-                record[key] = bytes(record[key]).decode(errors="surrogateescape")
-        usual = [key] if key in record else ["event", *OTHER_EVENT_KEYS]
-        present = [name for name in usual if name and isinstance(record.get(name), str)]
-        if not present:
-            record.pop("event", None)  # Elastic Common Schema has an object there.
-            return
-        file.keys.update(present)
-        if present[0] != "event":
-            file.inferred_event_key = present[0]
-        for candidate in present:
-            text = COLOUR.sub("", record[candidate])
-            if matched := self.match(text, start=0, number=number, file=file, record=record):
-                event = matched.captures["event"]
-                is_default_name = event not in self._events_without_default
-                if is_default_name and candidate != present[0]:
-                    # A default name counts only in the first key that is present.  In `event=failed
-                    # action=deliver`, it is an argument of another event.
-                    continue
-                self._check_one_key(event, candidate, file.path, number)
-                del record[candidate]
-                matched.merge_into(record)
-                return
-        record["event"] = self.other_event(record.pop(present[0]))
-
-    def _check_one_key(self, event: str, key: str, path: str, number: int) -> None:
-        """Raise `ConfigError` if an earlier record of the file had `event` in another key."""
-        first_key = self._event_keys.setdefault((path, event), key)
-        if first_key != key:
-            problem = f"`--{event}` matches both the key `{first_key}` and `{key}`"
-            advice = f"say which is the event, as in `--event-key {first_key}`"
-            raise line_error(problem, advice, Origin(path, number))
+    def uses_default_pattern(self, event: str) -> bool:
+        """Return whether `event` is found by its own name, since the user gave no pattern."""
+        return event not in self._events_without_default
 
     def other_event(self, message: str) -> str:
         """Name a message that no pattern takes, so that it is not read as an event after all."""
@@ -320,7 +234,7 @@ class EventNamer:
                 self.unmatched.note_rejection(template, origin, reason)
                 continue
             line = MatchedLine(template, match, start, origin, file, fields, self._ids.key)
-            self._doubts.note_second_match(line)  # Skipping one event must not hide another.
+            self._assumptions.note_second_match(line)  # Skipping one event must not hide another.
             if self._ignores.skip_event(line, fields, is_given=template in self._user_templates):
                 return None
             self._check(line)
@@ -329,7 +243,9 @@ class EventNamer:
         if self.line_event:
             captures: Record = {"event": self.line_event, self._ids.key: text.strip()}
             return EventMatch(start=0, pairs={}, captures=captures)
-        self._doubts.note_other_line(text, start, origin, has_match=bool(hits) and record is None)
+        self._assumptions.note_other_line(
+            text, start, origin, has_match=bool(hits) and record is None
+        )
         return None
 
     def _check(self, line: MatchedLine) -> None:
@@ -345,18 +261,11 @@ class EventNamer:
 
     def _record_event(self, line: MatchedLine, start: int, file: LogFile) -> None:
         self.unmatched.discard(line.template)
-        self._doubts.note_event(line, start)
+        self._assumptions.note_event(line, start)
         if line.captures:
             self.discarded[line.origin] = line.possible_id_parts()
         if "process" in line.captures:
             file.infer("a process is seen only if a line of it matches a pattern")
-
-
-def _is_in_value(match: re.Match[str]) -> bool:
-    """Return whether a match is quoted, or starts a value of logfmt or a cell of CSV."""
-    before = match.string[: match.start()]
-    is_quoted = before.count('"') % 2 == 1
-    return is_quoted or before.endswith(("=", "='", ",", ";"))
 
 
 def _event_match(line: MatchedLine, message_key: str) -> EventMatch:

@@ -25,11 +25,8 @@ from modelcheck.conformance.logs.match_checks import (
     line_error,
 )
 from modelcheck.conformance.logs.matched_line import split_arguments
-from modelcheck.conformance.logs.patterns import (
-    MAX_QUOTED_LENGTH,
-    Template,
-    advise_patterns,
-)
+from modelcheck.conformance.logs.messages import MAX_QUOTED_LENGTH, advise_patterns
+from modelcheck.conformance.logs.patterns import Template
 from modelcheck.conformance.logs.prefixes import (
     COLOUR,
 )
