@@ -1,7 +1,7 @@
 """Parse the prefix that a logger puts before a message: its time, level and source.
 
 Nothing in a line of text marks where the program's message begins.  This module guesses, by
-consuming what usual loggers write.  `plain_text.py`, `templates.py` and `keys.py` use it to find
+consuming what usual loggers write.  `plain_text.py`, `messages.py` and `keys.py` use it to find
 the message and the process of a line.  For `web-1  | 12:00:01 INFO [mail] got 7`:
 
     `prefix_end`     the index of `got`
