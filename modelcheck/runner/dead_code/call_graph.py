@@ -4,13 +4,8 @@ A name refers to every definition of that name: `self.log.repair()` may call the
 class. An assignment is a definition too, so `HANDLERS = {"ack": on_ack}` leads from `HANDLERS` to
 `on_ack`. That overestimates the calls, and needs no types.
 
-The *roots* are the actions and processes. A process is a generator that the loader *expands* into
-one action for each `yield`, inlining the generators that it calls. A *probe* is the code that sets
-a statement's *flag* when CPython runs it.
-
-`CallGraph` says which code a name may run, and `Exemptions` which code `finder.py` should not
-report although its flag is unset. Neither reads the flags, or changes once it is built. They
-affect only a note in the report, and no verdict.
+The *roots* are the actions and processes. The graph does not change once it is built. It affects
+only a note in the report, and no verdict.
 
 Tests: `tests/verdicts/test_dead_code.py`.
 """
@@ -20,7 +15,6 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Iterable
-from types import SimpleNamespace
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
@@ -31,10 +25,10 @@ from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import (
     bound_names,
     of_type,
+    unqualified_name,
     walk,
 )
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.runner.dead_code.switches import Switches, contains, mentioned_names
 from modelcheck.semantics.results.verdict import Result
 
 _ROOTS: Final = frozenset({"action", "process"})
@@ -59,6 +53,10 @@ class Definition(NamedTuple):
     def may_be_process(self) -> bool:
         """Whether it mentions `process`, as `@process` does.  A false match only exempts more."""
         return "process" in self.names
+
+
+def mentioned_names(nodes: Iterable[ast.AST]) -> set[str]:
+    return {unqualified_name(node) for node in of_type(nodes, ast.Name, ast.Attribute)}
 
 
 def line_range(node: ast.stmt) -> range:
@@ -135,74 +133,3 @@ class CallGraph:
             prefixes = tuple(str(constant.value) for constant in of_type(nodes, ast.Constant))
             names.update(name for name in self.definitions if name.startswith(prefixes))
         return names
-
-
-class Exemptions:
-    """The reasons why code with an unset flag is no finding.
-
-    To exempt too much only loses a finding, so that is the safe choice in doubt.
-    """
-
-    def __init__(self, graph: CallGraph, spec: LoadedSpec, result: Result) -> None:
-        self._graph, self._spec = graph, spec
-        processes = (root for root in graph.roots if root.may_be_process)
-        self._inlined = graph.closure(name for root in processes for name in root.names)
-        """The definitions that the expansion of a process may have inlined."""
-        self._never_taken = [
-            spec.module.action(action.name) for action in result.actions if not action.taken
-        ]
-
-    def is_in_model(self, definition: Definition) -> bool:
-        """Return whether a function is a part of this model, and not overridden or a variant's."""
-        name, owner, spec_class = definition.name, definition.owner, self._spec.spec_class
-        if owner is None:
-            return True
-        if owner in spec_class.__mro__:
-            return owner is next((cls for cls in spec_class.__mro__ if name in vars(cls)), None)
-        # If a related class has the same method, the model may be using only that one.
-        family = (*owner.__mro__[1:], *type.__subclasses__(owner))
-        has_alternative = any(name in vars(cls) for cls in family)
-        return definition not in self._graph.roots and not has_alternative
-
-    def switches(self, definition: Definition) -> Switches:
-        """Return the constants that a function sees: globals, and upper-case class attributes."""
-        cls, local_names = self._spec.spec_class, {*bound_names(walk(definition.node))}
-        owner = cls if definition.owner in cls.__mro__ else definition.owner
-        of_class = {
-            name: getattr(owner, name)
-            for name in definition.names
-            if name.isupper() and hasattr(owner, name)
-        }
-        visible = {
-            name: value
-            for name, value in definition.file.namespace.items()
-            if name not in local_names
-        }
-        return Switches(
-            {**visible, "self": SimpleNamespace(**of_class), "__builtins__": {"len": len}}
-        )
-
-    def has_untaken_action(self, definition: Definition) -> bool:
-        """Return whether the function is an action that was never taken, or a process with one."""
-        lines = line_range(definition.node)
-        spans = (action.function.span for action in self._never_taken)
-        return any(
-            span.path == definition.file.source.path and span.line in lines for span in spans
-        )
-
-    def may_lack_probe(self, definition: Definition, statement: ast.stmt) -> bool:
-        """Return whether a process may run a statement without setting its flag.
-
-        The expansion of a process moves or drops jumps and the calls that it inlines.  So only an
-        assignment or expression that neither yields nor calls a function with a `raise` is trusted.
-        The case "process" of `test_exactly_the_dead_lines_are_reported` runs the real expansion.
-        """
-        if definition.node not in self._inlined and not definition.may_be_process:
-            return False
-        is_plain = isinstance(statement, ast.Assign | ast.AugAssign | ast.Expr)
-        may_raise = any(
-            contains(callee.node, ast.Raise)
-            for name in mentioned_names(walk(statement))
-            for callee in self._graph.definitions.get(name, ())
-        )
-        return not is_plain or may_raise or contains(statement, ast.Yield, ast.YieldFrom)

@@ -50,14 +50,17 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.runner.cross_check import silenced
-from modelcheck.runner.dead_code.call_graph import CallGraph, Definition, Exemptions, line_range
-from modelcheck.runner.dead_code.switches import Switches, mentioned_names
+from modelcheck.runner.dead_code.call_graph import (
+    CallGraph,
+    Definition,
+    line_range,
+    mentioned_names,
+)
+from modelcheck.runner.dead_code.exemptions import Exemptions, Switches, is_assertion
 from modelcheck.runner.drivers.searched import Searched
 from modelcheck.semantics.results.verdict import Advice, DeadCode, Limits, Result
 
 _GUARDS: Final = frozenset({"require", "oneof"})
-_ASSERTIONS: Final = frozenset({"AssertionError", "NotImplementedError", "assert_never", "fail"})
-"""The names that mark a statement as meant to be unreachable."""
 _INEXACT_CALLS: Final = frozenset({"any", "all", "next", "print", "debug", "info", "warning"})
 """Compiled code evaluates their arguments in another order, or not at all.
 
@@ -101,14 +104,6 @@ class _DeadEnd(NamedTuple):
     function: ast.stmt
     callees: set[str]
     """The names in the dead code, if that is a single statement."""
-
-
-def _is_assertion(statement: ast.stmt) -> bool:
-    """Return whether a statement says that it must never run."""
-    if isinstance(statement, ast.Assert):
-        return isinstance(statement.test, ast.Constant)
-    is_simple = isinstance(statement, ast.Raise | ast.Expr)
-    return is_simple and bool(mentioned_names(walk(statement)) & _ASSERTIONS)
 
 
 class _Coverage:
@@ -214,7 +209,7 @@ class _Walk:
         start = self._first_dead(function, statements)
         live, dead_end = statements[:start], statements[start:]
         reports_callees = False
-        if dead_end and not _is_assertion(dead_end[0]):
+        if dead_end and not is_assertion(dead_end[0]):
             is_whole = not live and block is vars(function.node)["body"]
             dead = self._add_dead_end(function, dead_end, is_whole=is_whole)
             # A dead function or an untaken action already explains why its callees are dead.
