@@ -25,7 +25,6 @@ import time
 from collections.abc import Callable, Container, Generator
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from types import FrameType
 from typing import Final, cast
@@ -101,61 +100,31 @@ def _metered(loaded: LoadedSpec) -> Generator[_LineMeter]:
         control.call = original
 
 
-def try_tier(
-    spec: PreparedSpec, accelerator: LoadedSpec, options: Options, engine: EngineOptions
-) -> Result | None:
-    """Return the tier's result, if it comes soon and can replace that of the accelerator.
+class _Budget:
+    """The limits on the steps, lines and time of one trial.  Creating it starts the clock."""
 
-    `options.on_searched` and `options.on_stored` are called only if a result is returned.
-    `options.on_violation` is not held back, since a violation on the tier is real in any case.
+    def __init__(self, meter: _LineMeter, accelerator: Module, options: Options) -> None:
+        self._meter = meter
+        self._max_steps = options.tier_trial_steps
+        self._deadline = time.monotonic() + (options.limits.seconds or math.inf) * _MAX_TIME_SHARE
+        self._may_finish = not _has_graph_claims(accelerator)
+        """Whether the trial may report a complete search, and not only a shallow bug."""
 
-    Raises: `SpecError` if the tier rejects a step.
-    """
-    if _needs_accelerator(accelerator, options, engine):
-        return None
-    deadline = time.monotonic() + (options.limits.seconds or math.inf) * _MAX_TIME_SHARE
-    max_steps = options.tier_trial_steps
-    # With such claims the trial may report a shallow bug, but not the result of a whole search.
-    may_finish = not _has_graph_claims(accelerator.module)
+    def check(self, counts: Prefix, has_violation: bool, /) -> None:
+        """Raise `_GiveUp` if the trial is to end.  This is the search's `Options.on_poll`.
 
-    def check_budget(meter: _LineMeter, counts: Prefix, has_violation: bool, /) -> None:
-        """Raise `_GiveUp` if the trial is to end.
-
-        The search calls this after each state that it expands, including the last. The test of
-        `may_finish` relies on that last call.
+        `engines/sequential_bfs.py` calls it after each state that it expands. It must also do so
+        after the last one, or a trial could finish although `_may_finish` is false.
         """
-        # After a violation the search only finishes its level, so most of the queue costs nothing.
-        ignores_queue = has_violation or counts.generated <= max_steps * _MIN_BUDGET_SHARE
-        steps = counts.generated if ignores_queue else _estimated_steps(counts)
-        is_spent = steps > max_steps or meter.lines > _MAX_LINES
         is_finished = counts.expanded == counts.stored
-        if is_spent or time.monotonic() > deadline or (is_finished and not may_finish):
+        if is_finished and not self._may_finish:
             raise _GiveUp
-
-    with _metered(spec.loaded) as meter:
-        held = HeldSearch(replace(options, on_poll=partial(check_budget, meter)))
-        try:
-            result = explore(spec.program, held.options)
-        except _GiveUp:
-            return None
-    # Compiled code may get further, and its typed states give a better profile.
-    if result.stopped in {Reason.STATES, Reason.DEPTH, Reason.MEMORY}:
-        return None
-    held.accept()
-    return with_order_note(replace(result, slowdowns=()), spec)
-
-
-def _needs_accelerator(accelerator: LoadedSpec, options: Options, engine: EngineOptions) -> bool:
-    """Return whether it is known in advance that the tier's result would not do."""
-    obstacles = (
-        engine.engine is not Engine.AUTO,  # The user has chosen the engine.
-        engine.is_compressed,  # This is a restart, after the states have filled the memory.
-        engine.cross_check,  # An explicit budget also asks for compiled code to be compared.
-        options.keep_going,  # A shallow bug would not end the search.
-        options.limits.memory_bytes,  # The tier's states would stay, and count against it.
-        accelerator.merges_tier_states,  # The two would report different counts.
-    )
-    return any(obstacles)
+        # After a violation the search only finishes its level, so most of the queue costs nothing.
+        ignores_queue = has_violation or counts.generated <= self._max_steps * _MIN_BUDGET_SHARE
+        steps = counts.generated if ignores_queue else _estimated_steps(counts)
+        is_spent = steps > self._max_steps or self._meter.lines > _MAX_LINES
+        if is_spent or time.monotonic() > self._deadline:
+            raise _GiveUp
 
 
 def _estimated_steps(counts: Prefix) -> float:
@@ -178,6 +147,45 @@ def _has_graph_claims(module: Module) -> bool:
     nodes = (node for claim in module.claims for node in walk_with_callees(*claim.function.body))
     asks_about_steps = not {Happened, Possible}.isdisjoint(map(type, nodes))
     return any((asks_about_steps, module.temporal, module.refinements))
+
+
+def try_tier(
+    spec: PreparedSpec, accelerator: LoadedSpec, options: Options, engine: EngineOptions
+) -> Result | None:
+    """Return the tier's result, if it comes soon and can replace that of the accelerator.
+
+    `options.on_searched` and `options.on_stored` are called only if a result is returned.
+    `options.on_violation` is not held back, since a violation on the tier is real in any case.
+
+    Raises: `SpecError` if the tier rejects a step.
+    """
+    if _needs_accelerator(accelerator, options, engine):
+        return None
+    with _metered(spec.loaded) as meter:
+        budget = _Budget(meter, accelerator.module, options)
+        held = HeldSearch(replace(options, on_poll=budget.check))
+        try:
+            result = explore(spec.program, held.options)
+        except _GiveUp:
+            return None
+    # Compiled code may get further, and its typed states give a better profile.
+    if result.stopped in {Reason.STATES, Reason.DEPTH, Reason.MEMORY}:
+        return None
+    held.accept()
+    return with_order_note(replace(result, slowdowns=()), spec)
+
+
+def _needs_accelerator(accelerator: LoadedSpec, options: Options, engine: EngineOptions) -> bool:
+    """Return whether it is known in advance that the tier's result would not do."""
+    obstacles = (
+        engine.engine is not Engine.AUTO,  # The user has chosen the engine.
+        engine.is_compressed,  # This is a restart, after the states have filled the memory.
+        engine.cross_check,  # An explicit budget also asks for compiled code to be compared.
+        options.keep_going,  # A shallow bug would not end the search.
+        options.limits.memory_bytes,  # The tier's states would stay, and count against it.
+        accelerator.merges_tier_states,  # The two would report different counts.
+    )
+    return any(obstacles)
 
 
 def with_order_note(result: Result, spec: PreparedSpec) -> Result:
