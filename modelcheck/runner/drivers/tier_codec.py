@@ -51,39 +51,19 @@ _NO_TREE: Final = SearchTree(
 """An empty tree, which stands in for that of a search that has left none."""
 
 
-class TierCodec:
-    """The `StateCodec` between the Python tier and its accelerator.
+class _StatePacker:
+    """Packs a state of the tier, by converting each field to the accelerator's type for it."""
 
-    `model` is the tier's. `fallback` and `tree` come from the native search of the accelerator.
-    `to_interned` takes steps on the tier, so `model` must be active, as it is during the
-    cross-check. `expand_witnesses` is called later, and so activates it itself.
-    """
-
-    def __init__(
-        self,
-        model: SpecModel,
-        fallback: PythonFallback,
-        tree: SearchTree | None,
-    ) -> None:
+    def __init__(self, model: SpecModel, fallback: PythonFallback) -> None:
         self._model, self._fallback = model, fallback
         fields = model.system.program.module.fields
         self._positions = {field.name: position for position, field in enumerate(fields)}
         """The index of each field in a state of the tier."""
         self._value_ids: dict[Hashable, int] = {}
         """The cache of `_intern_fields`."""
-        self._tree = tree or _NO_TREE
-        self._ids: dict[int, int] = {}
-        """The id of each packed state that `path_to` has led to, which `to_interned` needs."""
-        self._pack = lru_cache(_CACHED_STATES)(self._pack_or_none)
-        self._step = lru_cache(_CACHED_STATES)(self._find_step)  # Paths share their prefixes.
-        self.claims = model.claims(frozenset())  # No claim is selected: only constraints matter.
 
-    def to_packed(self, state: InternedState, /) -> int:
-        if (packed := self._pack(state)) is None:
-            raise UnpackableStateError
-        return packed
-
-    def _pack_or_none(self, state: InternedState) -> int | None:
+    def pack(self, state: InternedState) -> int | None:
+        """Return the packed state, or `None` if it does not fit the types of compiled code."""
         try:
             return self._fallback.to_packed(self._intern_fields(state))
         except (LayoutOverflow, CapacityOverflow, TypeError, TypeMismatch):
@@ -110,10 +90,43 @@ class TierCodec:
             value_ids.append(self._value_ids[key])
         return tuple(value_ids)
 
-    def to_interned(self, state: int, /) -> InternedState:
-        """Follow the path to a result of `sample` or `path_to`, as far as the tier can.
 
-        If it cannot take a step, compiled code differs from it in the state that is returned.
+class TierCodec:
+    """The `StateCodec` between the Python tier and its accelerator.
+
+    `model` is the tier's. `fallback` and `tree` come from the native search of the accelerator.
+    `to_interned` takes steps on the tier, so `model` must be active, as it is during the
+    cross-check. `expand_witnesses` is called later, and so activates it itself.
+    """
+
+    def __init__(
+        self,
+        model: SpecModel,
+        fallback: PythonFallback,
+        tree: SearchTree | None,
+    ) -> None:
+        self._model = model
+        self._tree = tree or _NO_TREE
+        self._ids: dict[int, int] = {}
+        """The id of each packed state that `path_to` has led to, which `to_interned` needs."""
+        self._pack = lru_cache(_CACHED_STATES)(_StatePacker(model, fallback).pack)
+        self._step = lru_cache(_CACHED_STATES)(self._find_step)  # Paths share their prefixes.
+        self.claims = model.claims(frozenset())  # No claim is selected: only constraints matter.
+
+    def to_packed(self, state: InternedState, /) -> int:
+        if (packed := self._pack(state)) is None:
+            raise UnpackableStateError
+        return packed
+
+    def to_interned(self, state: int, /) -> InternedState:
+        """Return the tier's state for a packed one, by replaying the path to it.
+
+        The result is an earlier state on that path if the path exceeds `_MAX_FOLLOWED_STEPS`, or if
+        the tier cannot take the next step. In the second case, compiled code differs from the tier
+        in that state.
+
+        Requires: `state` comes from this codec's `sample`, or ends a result of its `path_to`.
+        `TierReplay.as_searched` makes the cross-check use those two. Raises: `KeyError` otherwise.
         """
         return self._follow(self._tree.path_to(self._ids[state])[:_MAX_FOLLOWED_STEPS])
 
