@@ -10,10 +10,10 @@ A `CacheMonitor` has two phases:
 1. While the spec's file is executed, it has no listeners.
    `compiler/python_tier/instrumentation.py` has rewritten `@lru_cache(8)` to
    `@__caches__.decorator(lru_cache)(8)`, which installs our version.
-2. The snapshot then adds itself as a listener, and is given the `CacheEntry` of every call.
+2. A `GlobalsMonitor` then calls `subscribe`, and is given the `CacheEntry` of every call.
 
 The invariant is that each cached value reaches the spec through `CacheMonitor.use`, on a hit as on
-a miss.  The snapshot checks a value for changes only after the runs that have reported it, so a
+a miss.  The listener checks a value for changes only after the runs that have reported it, so a
 value that took another way could be mutated unnoticed.
 
 For example:
@@ -74,19 +74,27 @@ class CacheMonitor:
 
     def __init__(self, control: StepControl) -> None:
         self.control = control
-        self.listeners: list[Callable[[CacheEntry], None]] = []
-        """The functions to which `use` reports.  One may raise, to reject the spec.
+        self._listeners: list[Callable[[CacheEntry], None]] = []
+        self._constant_ids: list[Container[int]] = []
 
-        Each `GlobalsMonitor` of this execution appends to this list and to `constants`. Nothing is
-        removed, so the first phase never returns.
+    def subscribe(
+        self, listener: Callable[[CacheEntry], None], constant_ids: Container[int]
+    ) -> None:
+        """Report each later use of a cached value to `listener`, which may raise to reject it.
+
+        `constant_ids` has the `id`s of the objects that the globals and the caches hold. It is not
+        copied, since the caller goes on adding to it. A subscription is never cancelled.
+
+        Requires: the spec's file has been executed. A cache that is created after the first
+        subscription is taken to be local to a step, and is not monitored.
         """
-        self.constants: list[Container[int]] = []
-        """For each listener, the `id`s of the objects that the globals and the caches hold."""
+        self._constant_ids.append(constant_ids)
+        self._listeners.append(listener)
 
     @property
     def _is_searching(self) -> bool:
         """Whether the file has been executed, so that a caller is a step or a claim."""
-        return bool(self.listeners)
+        return bool(self._listeners)
 
     def decorator(self, original: PyObject) -> PyObject:
         """Return the monitored version of a caching decorator, and any other object as it is.
@@ -107,11 +115,11 @@ class CacheMonitor:
         An *interned* object is a deeply immutable one that all states share. `control.keys` has the
         `id`s of those.
         """
-        return any(id(obj) in ids for ids in (self.control.keys, *self.constants))
+        return any(id(obj) in ids for ids in (self.control.keys, *self._constant_ids))
 
     def use(self, entry: CacheEntry) -> PyObject:
         """Report an entry, and return its result."""
-        for listener in self.listeners:
+        for listener in self._listeners:
             listener(entry)
         return entry.result
 
@@ -128,6 +136,10 @@ class CacheMonitor:
 
         A search evicts nothing, so that a call has only one result.  Which entries CPython would
         evict depends on the behaviour, so after an overflow we assume that it could be any.
+
+        The cache's mutable state must stay in closures of this module.  `object_watcher.py` does
+        not look into those (`_WRAPPING_MODULES`), so it does not take a new entry for a changed
+        global.  `test_a_cache_is_accepted_only_if_it_cannot_be_stale` tests the two together.
         """
         name = getattr(function, "__qualname__", repr(function))
         sort_key = self.control.key  # Unlike `==`, it tells `1` from `1.0`.
@@ -160,7 +172,7 @@ class CacheMonitor:
                 slot.append(CacheEntry(name, values, function(*arguments, **keywords)))
                 unevicted.extend(slot)
             entry = slot[0]
-            if not self.listeners:  # The file is still being executed.
+            if not self._listeners:  # The file is still being executed.
                 return entry.result
             # A hit may be for arguments that are equal but distinguishable.  Call the function with
             # these too, to see whether the order of the calls matters.

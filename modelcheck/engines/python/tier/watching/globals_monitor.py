@@ -94,8 +94,7 @@ class GlobalsMonitor:
         # spec.  Outside such an attempt, the callback is discarded.
         LIBRARY_RESETS.get([]).append(self._library.undo_accepted_changes)
         # The spec's caches learn which objects are constant, and report each value they hand out.
-        description.caches.constants.append(self._snapshot.constants)
-        description.caches.listeners.append(self._watch_result)
+        description.caches.subscribe(self._watch_result, self._snapshot.constants)
         if description.control.presumes_values:
             description.control.identity_operand = self._identity_guard.check_operand
 
