@@ -26,7 +26,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Iterable, Iterator
 from copy import copy
-from typing import TypeAlias, TypeVar
+from typing import NamedTuple, TypeAlias, TypeVar
 
 from modelcheck.loader.declarations.annotations import evaluate_annotation, restricts_values
 from modelcheck.loader.errors import expressions, typing
@@ -41,42 +41,66 @@ _AnnotationKey: TypeAlias = Span | str
 _Node = TypeVar("_Node", bound=ast.AST)
 
 
+class _Annotation(NamedTuple):
+    """The annotation of a parameter, a local or a function's result."""
+
+    text: str
+    span: Span
+    dependents: list[ast.AST]
+    """The code that takes a type from it, where a wrong annotation would cause an error."""
+
+
+def _has_bounds(annotation: _Annotation, module: UserModule) -> bool:
+    """Return whether an annotation restricts values.  This evaluates the user's code."""
+    return restricts_values(evaluate_annotation(annotation.text, module.namespace))
+
+
 def next_ignored(
     file: LoadedFile, diagnostics: Collection[Diagnostic]
 ) -> frozenset[_AnnotationKey] | None:
     """Return the file's `ignored_annotations`, plus the suspects for the errors of an attempt.
 
-    They are unchanged if the spec has a real mistake, which no further attempt should hide. `None`
-    stands for the first attempt, so it differs from an empty set: even that causes a retry, in
-    which `compiler/attempts.py` starts with its most general lowerings.
+    The caller compiles again only if the result differs from `file.ignored_annotations`. It does
+    not differ if the spec has a real mistake, which no further attempt should hide.
+
+    `None` stands for the first attempt. An empty set ignores nothing either, but it marks a retry,
+    in which `compiler/attempts.py` starts with its most general lowerings.
     """
     ignored = file.ignored_annotations
+    if _has_real_mistake(diagnostics):
+        return ignored
+    spans = [error.span for error in diagnostics if _may_follow_from_annotation(error)]
+    for module in file.local_modules():
+        if failures := {span for span in spans if _is_in_function(span, module)}:
+            suspects = _suspect_annotations(module, failures)
+            unbounded = suspects.difference(_texts_with_bounds(file, suspects))
+            ignored = unbounded.union(ignored or ())
+    return ignored
+
+
+def _has_real_mistake(diagnostics: Collection[Diagnostic]) -> bool:
+    """Return whether an error rejects the spec, and cannot be the fault of an annotation."""
     # An error that `rejects` bars the spec from every engine; any other only from the compiler.
     mistakes = {type(error) for error in diagnostics if error.rejects}
     # A value that does not have its declared type may have members that this type lacks.
     if {typing.TypeMismatch, typing.ImpossibleClassTest} & {*map(type, diagnostics)}:
         mistakes -= {typing.NotIndexable, typing.UnknownAttribute, expressions.UnknownMethod}
     # The names in a helper's annotation may be imported for type checkers only.
-    if mistakes - {typing.UnevaluableAnnotation}:
-        return ignored
-    spans = [error.span for error in diagnostics if _may_follow_from_annotation(error)]
-    for module in file.local_modules():
-        if failures := {span for span in spans if _is_in_function(span, module)}:
-            suspects = _suspect_annotations(module, failures)
-            ignored = suspects.difference(_bounded_namesakes(file, suspects)).union(ignored or ())
-    return ignored
+    mistakes.discard(typing.UnevaluableAnnotation)
+    return bool(mistakes)
 
 
-def _bounded_namesakes(file: LoadedFile, keys: frozenset[_AnnotationKey]) -> Iterator[str]:
+def _texts_with_bounds(file: LoadedFile, keys: frozenset[_AnnotationKey]) -> Iterator[str]:
     """Yield the texts among `keys` that some module uses for an annotation with bounds.
 
-    A text applies to the processes of all modules, and each may have its own alias `Count`.
+    A key that is a text applies to the processes of all modules. So if `Count` is a plain `int` in
+    one module and has bounds in another, the text "Count" must not be ignored.
     """
     for module in file.all_modules():
-        for annotation, _ in _annotation_uses(module):
-            text = ast.unparse(annotation)
+        for annotation in _annotations(module):
+            text = annotation.text
             matches = {text, text.strip("'")} & keys  # A frame takes `'Count'` for `Count`.
-            if matches and restricts_values(evaluate_annotation(text, module.namespace)):
+            if matches and _has_bounds(annotation, module):
                 yield from matches
 
 
@@ -92,24 +116,23 @@ def _suspect_annotations(module: UserModule, failures: set[Span]) -> frozenset[_
     If an annotation itself has failed, the suspects are that one and its copies.  Most of those are
     in helpers that lowering has not reached, and each would cost another attempt.
     """
-    source = module.source
-    uses = dict(_annotation_uses(module))
-    texts = {source.span(annotation): ast.unparse(annotation) for annotation in uses}
+    annotations = _annotations(module)
+    texts = {annotation.span: annotation.text for annotation in annotations}
     failed_texts = {*map(texts.get, failures)}
     failed_lines = {span.line for span in failures - texts.keys()}
-    functions = source.find(ast.FunctionDef)
+    functions = module.source.find(ast.FunctionDef)
     process_lines = _lines(
         function for function in functions if of_type(walk(function), ast.Yield, ast.YieldFrom)
     )
     suspects: set[_AnnotationKey] = set()
-    for annotation, dependents in uses.items():
-        span, text = source.span(annotation), ast.unparse(annotation)
-        is_involved = text in failed_texts or not failed_lines.isdisjoint(_lines(dependents))
-        if is_involved and not restricts_values(evaluate_annotation(text, module.namespace)):
-            suspects.add(span)
+    for annotation in annotations:
+        has_failed = annotation.text in failed_texts
+        is_involved = has_failed or not failed_lines.isdisjoint(_lines(annotation.dependents))
+        if is_involved and not _has_bounds(annotation, module):
+            suspects.add(annotation.span)
             # The frames and steps of a process have copies of it, which have only the text.
-            if span.line in process_lines:
-                suspects.add(text)
+            if annotation.span.line in process_lines:
+                suspects.add(annotation.text)
     return frozenset(suspects)
 
 
@@ -119,27 +142,33 @@ def _is_in_function(span: Span, module: UserModule) -> bool:
     return span.path == module.source.path and span.line in _lines(functions)
 
 
-def _annotation_uses(module: UserModule) -> Iterator[tuple[ast.expr, list[ast.AST]]]:
-    """Yield each annotation with the code that depends on it.  Calls are matched by name."""
+def _annotations(module: UserModule) -> list[_Annotation]:
+    """Return the annotations in the functions of a module.  Calls are matched by name."""
     calls: dict[str, list[ast.AST]] = {}
     for call in module.source.find(ast.Call):
         calls.setdefault(ast.unparse(call.func).rpartition(".")[2], []).append(call)
     # A call of any class counts as a call of every constructor.
     for cls in module.source.find(ast.ClassDef):
         calls.setdefault("__init__", []).extend(calls.get(cls.name, []))
+    # The annotations of a nested function are met more than once, and the last entry stays.
+    dependents: dict[ast.expr, list[ast.AST]] = {}
     for function in module.source.find(ast.FunctionDef):
         nodes, callers = [*ast.walk(function)], calls.get(function.name, [])
         for node in nodes:
             match node:
                 case ast.FunctionDef(returns=ast.expr() as annotation):
                     returns = of_type(nodes, ast.Return)
-                    yield annotation, [annotation, *returns, *callers]
+                    dependents[annotation] = [annotation, *returns, *callers]
                 case ast.arg(name, ast.expr() as annotation):
-                    yield annotation, [node, *_occurrences(name, nodes), *callers]
+                    dependents[annotation] = [node, *_occurrences(name, nodes), *callers]
                 case ast.AnnAssign(ast.Name(name), annotation):
-                    yield annotation, [node, *_occurrences(name, nodes)]
+                    dependents[annotation] = [node, *_occurrences(name, nodes)]
                 case _:
                     pass
+    return [
+        _Annotation(ast.unparse(annotation), module.source.span(annotation), uses)
+        for annotation, uses in dependents.items()
+    ]
 
 
 def _occurrences(name: str, nodes: Iterable[ast.AST]) -> list[ast.AST]:
