@@ -453,12 +453,12 @@ class NativeLassoFinder:
         key = _key(instance)
         if self._latest is None or self._latest[0] != key:
             self._latest = None  # frees the old product first
-            keys = [key]
+            upcoming: Sequence[_Key] = ()
             if key in self._schedule:
                 index = self._schedule.index(key)
-                keys += self._schedule[index + 1 : index + self._pipeline.workers]
+                upcoming = self._schedule[index + 1 : index + self._pipeline.workers]
             plan = partial(self._plan_product, instance.name)
-            self._latest = key, self._pipeline.product(self._graph, keys, plan)
+            self._latest = key, self._pipeline.product(self._graph, key, upcoming, plan)
         return self._latest[1]
 
     def _plan_product(self, current_claim: str, key: _Key) -> emptiness.ProductPlan:

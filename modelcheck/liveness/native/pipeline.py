@@ -4,9 +4,9 @@
 Büchi automaton.  A product and its SCCs do not depend on fairness, so they can be built ahead.  The
 search for a fair lasso stays in order, as each binding starts from the constraints of the last.
 
-For example, with three workers the checker asks for `product(graph, [a, b, c], plan)`.  Jobs start
-for `b` and `c`, and the calling thread builds `a`.  The next call, with `[b, c, d]`, starts `d` and
-waits for `b`.  If the keys are `[e, f]` instead, both jobs are cancelled.
+For example, with three workers the checker asks for `product(graph, a, [b, c], plan)`.  Jobs start
+for `b` and `c`, and the calling thread builds `a`.  The next call, for `b` with `[c, d]` upcoming,
+starts `d` and waits for `b`.  A call for `e` with `[f]` upcoming would cancel both jobs instead.
 
 The invariant is that no result or error depends on the number of workers.  So a job writes only to
 its own *fork* of the graph, a shallow copy that shares the edges.  It starts only if the worst case
@@ -78,15 +78,19 @@ class Pipeline:
         # A processor budget counts every thread, so unused products could cost a verdict.
         has_budget = deadline.budget_ends_at < inf
         self.workers = workers if states >= _MIN_STATES and can_map_freely and not has_budget else 1
-        """How many keys the caller should pass to `product`.  With one, no job ever starts."""
+        """The number of threads, with the caller's.  Each other one can take an upcoming key."""
         self._deadline = deadline
         self._jobs: dict[object, _Job] = {}
         """The running and finished jobs whose products have not been taken, by key."""
 
     def product(
-        self, graph: CsrStateGraph, keys: Sequence[_T], plan: Callable[[_T], ProductPlan]
+        self,
+        graph: CsrStateGraph,
+        key: _T,
+        upcoming: Sequence[_T],
+        plan: Callable[[_T], ProductPlan],
     ) -> NativeProduct:
-        """Return the product for the first key, and start on the others, which are likely next.
+        """Return the product for `key`, and start on the `upcoming` keys, which are likely next.
 
         A key is any hashable value that identifies a product, and `plan` says how to build it.
         `plan` runs only on the calling thread, perhaps several times for a key.
@@ -94,11 +98,12 @@ class Pipeline:
         The graph has room for one product, so this call invalidates the previous one.  A product
         that no job has built has no SCCs yet, and finds them when it first needs them.
         """
-        key, *upcoming = keys
-        # A single key may be an extra query between two scheduled ones, whose jobs must survive it.
+        # A call without upcoming keys may be an extra query between two scheduled ones, so it
+        # leaves their jobs running.
         if upcoming:
-            self._cancel([other for other in self._jobs if other not in keys])
-        # The calling thread has the first right to memory, even if all jobs must make way.
+            wanted = (key, *upcoming)
+            self._cancel([other for other in self._jobs if other not in wanted])
+        # If the calling thread's own product might not fit beside the jobs, cancel them all.
         own_plan, own_bytes = None, graph.max_cache_bytes
         if key not in self._jobs:
             own_plan = plan(key)
