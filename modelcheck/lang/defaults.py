@@ -56,6 +56,135 @@ _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
 
 
+# Copying and assigning defaults
+
+
+def copy_default(sentinels: dict[int, Any], default: object) -> object:
+    """Return a deep copy of a default, within which the `sentinels` keep their identity."""
+    # `deepcopy` takes an object in its memo to be copied already, and uses that entry.
+    memo = sentinels.copy()
+    if type(default) is not object:  # The default itself is copied, even if code names it.
+        memo.pop(id(default), None)
+    return deepcopy(default, memo)
+
+
+def assign_defaults(
+    instance: object, fields: Iterable[str], copy: Callable[[Any], object] = deepcopy
+) -> None:
+    """Assign its default to each of the `fields` of a new instance that has one.
+
+    That is the result of its `default_factory`, or else a `copy` of the class's value.  If `copy`
+    returns `MISSING`, the instance goes on reading the class attribute.  Callers use that for a
+    descriptor, or a value that needs no copy.  The class's own `__setattr__` is bypassed.
+
+    Sentinels survive only if `copy` keeps them, as `copy_default` does.
+    """
+    for name in fields:
+        default: Any = _declared_default(type(instance), name)
+        if is_a(default, Field):
+            if default.default_factory is not MISSING:
+                object.__setattr__(instance, name, default.default_factory())
+            default = default.default
+        if default is not MISSING and (value := copy(default)) is not MISSING:
+            object.__setattr__(instance, name, value)
+
+
+def _declared_default(cls: type, name: str) -> object:
+    """Return what the nearest class body assigns to `name`, or `MISSING`."""
+    for base in cls.__mro__:
+        if name in vars(base):
+            break
+        # `@dataclass` moves a factory from the class into `__init__`, which `@init` replaces.
+        field = vars(base).get("__dataclass_fields__", {}).get(name)
+        if field is not None and field.default_factory is not MISSING and _has_init(cls):
+            return field
+    return getattr(cls, name, MISSING)
+
+
+def _has_init(cls: type) -> bool:
+    """Return whether the class has a method that is marked with `@init`."""
+    marks = (getattr(getattr(cls, name, None), MARK, None) for name in dir(cls))
+    return any(getattr(mark, "role", None) is Role.INIT for mark in marks)
+
+
+# Finding sentinels
+
+
+def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
+    """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
+
+    They are compared by identity, and code can reach them other than through a field:
+
+        x = [EMPTY]         shared, if a method names `EMPTY`
+        x = [object()]      shared, since a bare object has nothing but its identity
+        x = [Marker()]      copied, since only the field leads to it
+        x = list(NODES)     copied, even if a method names `NODES`: the field has all its items
+    """
+    defaults = [getattr(owner, name, None) for name in fields]
+    parts = _reachable(defaults, _contents)
+    candidates = _ids_without_eq(parts)
+    if not candidates:
+        return {}
+    member_ids = set[int]().union(*map(_copied_members, defaults))
+    # The classes and functions within the defaults are code too.  But a closure is part of its
+    # default, so what it captures is not thereby a sentinel.
+    code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
+    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
+    seen_by_code = _reachable([owner, *code], successors)
+    return {
+        key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
+    }
+
+
+def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:
+    """Return the `id`s of a mutable collection's instances and their parts without `__eq__`.
+
+    These are the objects to copy with a default such as `list(NODES)`, although a global holds them
+    too.  The `sentinels`, from `find_sentinels`, are left out.
+    """
+    parts = _reachable([*_copied_members(default).values()], _contents)
+    return _ids_without_eq(parts) - sentinels.keys()
+
+
+def _visible_to_code(
+    obj: Any,  # noqa: ANN401  # any object
+    fields: Collection[str],
+    member_ids: set[int],
+) -> Iterable[Any]:
+    """Return what code can reach from `obj` in one step, without reading one of the `fields`.
+
+    `member_ids` has the `_copied_members` of their defaults.
+    """
+    if is_annotate_function(obj):  # Its closure has the class's namespace, with the defaults.
+        return ()
+    if is_a(obj, FunctionType):
+        return _used_by(obj)
+    is_user_class = is_a(obj, type) and not (is_standard(obj) or _is_checker(obj.__module__))
+    if is_user_class:
+        attributes = _attributes(obj)
+        skipped = fields if is_spec_class(obj) else ()
+        return [*map(attributes.get, attributes.keys() - skipped), *obj.__bases__]
+    # With `x = list(NODES)`, the items of `NODES` are the initial contents of a field, and each
+    # instance needs its own.  So the walk stops at a collection if the defaults have all its items.
+    members = {*map(id, _items_without_eq(obj))}
+    is_source_of_default = bool(members) and members <= member_ids
+    return () if is_source_of_default else _contents(obj)
+
+
+def _used_by(function: FunctionType) -> list[object]:
+    """Return the objects that a function holds, and the globals that it may read."""
+    used: list[object] = [
+        function.__defaults__,
+        function.__kwdefaults__,
+        function.__closure__,
+        vars(function),
+    ]
+    if not _is_trusted(function.__globals__):
+        for namespace, names in named_globals(function):
+            used += [namespace[name] for name in names if not name.startswith("__")]
+    return used
+
+
 def is_spec_class(obj: Any) -> bool:  # noqa: ANN401  # any global
     """Return whether an object is the class of a spec or of a component."""
     # By name, since the modules of those two classes import this one.
@@ -74,6 +203,50 @@ def _is_trusted(namespace: Mapping[str, object]) -> bool:
     return is_standard_namespace(namespace) or _is_checker(namespace.get("__name__"))
 
 
+def _ids_without_eq(objects: Mapping[int, object]) -> set[int]:
+    return {key for key, obj in objects.items() if _compares_by_identity(obj)}
+
+
+def _is_closure(obj: object) -> bool:
+    return bool(getattr(obj, "__closure__", None))
+
+
+def _compares_by_identity(obj: object) -> bool:
+    """Return whether a deep copy of `obj` would be unequal to it, for lack of an `__eq__`."""
+    return type(obj).__eq__ is object.__eq__ and not is_a(obj, (*_CODE, *_SINGLETONS))
+
+
+def _items_without_eq(obj: object) -> Iterable[object]:
+    """Return the items of a built-in collection that are compared by identity."""
+    return filter(_compares_by_identity, gc.get_referents(obj)) if is_a(obj, _COLLECTIONS) else ()
+
+
+def _copied_members(default: object) -> dict[int, object]:
+    """Return the `_items_without_eq` of a default by `id`, if it is a mutable collection."""
+    members = _items_without_eq(default) if is_a(default, (list, dict, set)) else ()
+    return {id(member): member for member in members}
+
+
+def _contents(obj: object) -> Iterable[Any]:
+    """Return the objects that a piece of data refers to."""
+    # Loggers and frames lead to everything.
+    is_leaf = is_a(obj, (*_CODE, FrameType)) or type(obj).__module__ == "logging"
+    return () if is_leaf else gc.get_referents(obj)
+
+
+def _reachable(roots: list[Any], successors: Callable[[Any], Iterable[Any]]) -> dict[int, Any]:
+    """Return the `roots` and their transitive successors, by `id`."""
+    reached, pending = dict[int, Any](), [*roots]
+    for obj in pending:  # grows during iteration
+        if id(obj) not in reached:
+            reached[id(obj)] = obj
+            pending += successors(obj)
+    return reached
+
+
+# Finding the globals that a function may use.  `engines/python/tier/watching/` relies on this too.
+
+
 def code_words(code: CodeType) -> Iterator[tuple[str, CodeType]]:
     """Yield the names and strings in some code, each with the innermost code that has it."""
     for word in (*code.co_names, *code.co_consts):
@@ -89,9 +262,12 @@ def named_globals(
     *,
     includes_computed: bool = True,
 ) -> Iterator[tuple[Mapping[str, Any], dict[str, CodeType]]]:
-    """Yield each namespace that a function may use, with the variables and the code naming them.
+    """Yield each namespace that a function may use, with the variables that it may use there.
 
-    Those are its globals, the `others`, and the modules that it names, apart from Python's own.
+    Each variable maps to the code that names it: the function's own, or code nested in it.
+    The namespaces are its globals, the `others`, and the modules that it names or imports, except
+    those of the standard library and the checker.
+
     The result is an over-approximation: every name, attribute and string in the function counts
     as a variable of each namespace that has it.  It must stay one, since `GlobalsSnapshot` uses it
     to find the globals that a step might change.
@@ -153,165 +329,3 @@ def _imported_namespaces(
 def _namespaces(objects: Iterable[Any]) -> list[Mapping[str, Any]]:
     """Return the globals of those objects that are non-standard modules."""
     return [vars(obj) for obj in objects if type(obj) is ModuleType and not _is_trusted(vars(obj))]
-
-
-def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
-    """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
-
-    They are compared by identity, and code can reach them other than through a field:
-
-        x = [EMPTY]         shared, if a method names `EMPTY`
-        x = [object()]      shared, since a bare object has nothing but its identity
-        x = [Marker()]      copied, since only the field leads to it
-        x = list(NODES)     copied, even if a method names `NODES`: it is *taken over* whole
-    """
-    defaults = [getattr(owner, name, None) for name in fields]
-    parts = _reachable(defaults, _contents)
-    candidates = _with_identity(parts)
-    if not candidates:
-        return {}
-    member_ids = set[int]().union(*map(_copied_members, defaults))
-    # The classes and functions within the defaults are code too.  But a closure is part of its
-    # default, so what it captures is not thereby a sentinel.
-    code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
-    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
-    seen_by_code = _reachable([owner, *code], successors)
-    return {
-        key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
-    }
-
-
-def _visible_to_code(
-    obj: Any,  # noqa: ANN401  # any object
-    fields: Collection[str],
-    member_ids: set[int],
-) -> Iterable[Any]:
-    """Return what code can reach from `obj` in one step, without reading one of the `fields`.
-
-    `member_ids` has the `_copied_members` of their defaults.
-    """
-    if is_annotate_function(obj):  # Its closure has the class's namespace, with the defaults.
-        return ()
-    if is_a(obj, FunctionType):
-        return _used_by(obj)
-    is_user_class = is_a(obj, type) and not (is_standard(obj) or _is_checker(obj.__module__))
-    if is_user_class:
-        attributes = _attributes(obj)
-        skipped = fields if is_spec_class(obj) else ()
-        return [*map(attributes.get, attributes.keys() - skipped), *obj.__bases__]
-    members = {*map(id, _members(obj))}
-    is_taken_over_whole = bool(members) and members <= member_ids
-    return () if is_taken_over_whole else _contents(obj)
-
-
-def _used_by(function: FunctionType) -> list[object]:
-    """Return the objects that a function holds, and the globals that it may read."""
-    used: list[object] = [
-        function.__defaults__,
-        function.__kwdefaults__,
-        function.__closure__,
-        vars(function),
-    ]
-    if not _is_trusted(function.__globals__):
-        for namespace, names in named_globals(function):
-            used += [namespace[name] for name in names if not name.startswith("__")]
-    return used
-
-
-def _with_identity(objects: Mapping[int, object]) -> set[int]:
-    return {key for key, obj in objects.items() if _has_identity(obj)}
-
-
-def _is_closure(obj: object) -> bool:
-    return bool(getattr(obj, "__closure__", None))
-
-
-def _has_identity(obj: object) -> bool:
-    """Return whether a deep copy of `obj` would be unequal to it, for lack of an `__eq__`."""
-    return type(obj).__eq__ is object.__eq__ and not is_a(obj, (*_CODE, *_SINGLETONS))
-
-
-def _members(obj: object) -> Iterable[object]:
-    """Return the items of a built-in collection that are compared by identity."""
-    return filter(_has_identity, gc.get_referents(obj)) if is_a(obj, _COLLECTIONS) else ()
-
-
-def _copied_members(default: object) -> dict[int, object]:
-    """Return the `_members` of a default by `id`, if it is a mutable collection."""
-    members = _members(default) if is_a(default, (list, dict, set)) else ()
-    return {id(member): member for member in members}
-
-
-def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:
-    """Return the `id`s of a mutable collection's instances and their parts without `__eq__`.
-
-    These are the objects to copy with a default such as `list(NODES)`, although a global holds them
-    too.  The `sentinels`, from `find_sentinels`, are left out.
-    """
-    parts = _reachable([*_copied_members(default).values()], _contents)
-    return _with_identity(parts) - sentinels.keys()
-
-
-def _contents(obj: object) -> Iterable[Any]:
-    """Return the objects that a piece of data refers to."""
-    # Loggers and frames lead to everything.
-    is_leaf = is_a(obj, (*_CODE, FrameType)) or type(obj).__module__ == "logging"
-    return () if is_leaf else gc.get_referents(obj)
-
-
-def _reachable(roots: list[Any], successors: Callable[[Any], Iterable[Any]]) -> dict[int, Any]:
-    """Return the `roots` and their transitive successors, by `id`."""
-    reached, pending = dict[int, Any](), [*roots]
-    for obj in pending:  # grows during iteration
-        if id(obj) not in reached:
-            reached[id(obj)] = obj
-            pending += successors(obj)
-    return reached
-
-
-def copy_default(sentinels: dict[int, Any], default: object) -> object:
-    """Return a deep copy of a default, within which the `sentinels` keep their identity."""
-    # `deepcopy` takes an object in its memo to be copied already, and uses that entry.
-    memo = sentinels.copy()
-    if type(default) is not object:  # The default itself is copied, even if code names it.
-        memo.pop(id(default), None)
-    return deepcopy(default, memo)
-
-
-def assign_defaults(
-    instance: object, fields: Iterable[str], copy: Callable[[Any], object] = deepcopy
-) -> None:
-    """Assign its default to each of the `fields` of a new instance that has one.
-
-    That is the result of its `default_factory`, or else a `copy` of the class's value.  If `copy`
-    returns `MISSING`, the instance goes on reading the class attribute.  Callers use that for a
-    descriptor, or a value that needs no copy.  The class's own `__setattr__` is bypassed.
-
-    Sentinels survive only if `copy` keeps them, as `copy_default` does.
-    """
-    for name in fields:
-        default: Any = _declared_default(type(instance), name)
-        if is_a(default, Field):
-            if default.default_factory is not MISSING:
-                object.__setattr__(instance, name, default.default_factory())
-            default = default.default
-        if default is not MISSING and (value := copy(default)) is not MISSING:
-            object.__setattr__(instance, name, value)
-
-
-def _declared_default(cls: type, name: str) -> object:
-    """Return what the nearest class body assigns to `name`, or `MISSING`."""
-    for base in cls.__mro__:
-        if name in vars(base):
-            break
-        # `@dataclass` moves a factory from the class into `__init__`, which `@init` replaces.
-        field = vars(base).get("__dataclass_fields__", {}).get(name)
-        if field is not None and field.default_factory is not MISSING and _has_init(cls):
-            return field
-    return getattr(cls, name, MISSING)
-
-
-def _has_init(cls: type) -> bool:
-    """Return whether the class has a method that is marked with `@init`."""
-    marks = (getattr(getattr(cls, name, None), MARK, None) for name in dir(cls))
-    return any(getattr(mark, "role", None) is Role.INIT for mark in marks)
