@@ -123,7 +123,7 @@ class TierCodec:
 
         The result is an earlier state on that path if the path exceeds `_MAX_FOLLOWED_STEPS`, or if
         the tier cannot take the next step. In the second case, compiled code differs from the tier
-        in that state.
+        in that state. If the tier lacks the start of the path, its first initial state is returned.
 
         Requires: `state` comes from this codec's `sample`, or ends a result of its `path_to`.
         `TierReplay.as_searched` makes the cross-check use those two. Raises: `KeyError` otherwise.
