@@ -122,9 +122,9 @@ class VersionedCopies(ShallowCopies):
         `test_a_change_by_the_run_that_first_imports_a_library_is_seen`.
         """
         if self._before_imports is None:  # The lists only grow, so all that follows is this run's.
-            self._before_imports = self._mark()
+            self._before_imports = self.mark()
         mark = self._before_imports
-        was_unchanged = self._is_unchanged_after(mark)
+        was_unchanged = self.is_unchanged_after(mark)
         yield
         if was_unchanged:
             self._refresh_probes(mark.probes)

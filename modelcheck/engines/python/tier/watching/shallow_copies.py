@@ -255,10 +255,10 @@ class ShallowCopies:
         for probe in self._probes[first:]:
             probe.expected = _result(probe.observe)
 
-    def _mark(self) -> Mark:
+    def mark(self) -> Mark:
         return Mark(containers=len(self.live), probes=len(self._probes))
 
-    def _is_unchanged_after(self, mark: Mark) -> bool:
+    def is_unchanged_after(self, mark: Mark) -> bool:
         """Return whether the containers and probes that were added after `mark` show no change."""
         probes = self._probes[mark.probes :]
         return are_equal(
