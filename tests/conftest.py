@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import atexit
 import gc
+import itertools
 import json
 import os
+import pkgutil
+import re
 import signal
 import sys
 import threading
@@ -32,6 +35,8 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.host import supervisor
 from modelcheck.report import json_diagnostics
 
+pytest_plugins = ["support.processor_times", "support.programs", "support.selection"]
+
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # A shell's background job inherits an ignored SIGINT, but Ctrl-C must still be testable.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -53,6 +58,12 @@ _BUDGET_FACTOR: Final = 2.0
 
 _TRIAL_STEPS: Final = "modelcheck.commands.check.command.TIER_TRIAL_STEPS"
 _SHOWN_TO_USERS: Final = frozenset({"docs", "errors", "golden", "test_sessions.py"})
+_CROSS_CHECK_BUDGETS: Final = (
+    "modelcheck.runner.cross_check._BASE_WORK",
+    "modelcheck.proofs.prove.cross_check._MAX_STEPS",
+    "modelcheck.proofs.prove.cross_check._MAX_WORK",
+)
+_FOLDER_NUMBERS: Final = itertools.count()
 
 gc.disable()  # until collection ends: it creates long-lived objects and little garbage
 atexit.register(gc.freeze)  # Python would take seconds to collect the caches as it exits.
@@ -75,40 +86,32 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
-def pytest_sessionstart(session: pytest.Session) -> None:
-    """Say how much a bare `pytest` runs, before the long collection."""
-    config = session.config
-    has_paths = config.args_source is pytest.Config.ArgsSource.ARGS
-    reporter = config.pluginmanager.get_plugin("terminalreporter")
-    if reporter and not (has_paths or config.option.markexpr or config.option.keyword):
-        reporter.write_line(
-            "note: this includes the thorough cases; for fewer, use `tests/run [--changed]`"
-        )
-
-
 def pytest_ignore_collect(collection_path: Path) -> bool | None:
     """Do not collect helper modules and sample specs, many of which fail on purpose."""
     is_other = collection_path.suffix == ".py" and not collection_path.name.startswith("test_")
     return True if is_other else None
 
 
-def pytest_itemcollected(item: pytest.Function) -> None:
-    """Mark as `thorough` every case of a `mostly_thorough` test but its first."""
-    if item.get_closest_marker("mostly_thorough") and any(item.callspec.indices.values()):
-        item.add_marker(pytest.mark.thorough)
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, object, object]:
+    """Let one worker at a time import a test file, so that only the first rewrites its asserts."""
+    if sys.platform == "win32" or not isinstance(collector, pytest.Module):
+        return (yield)
+    import fcntl
+
+    with collector.path.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        try:
+            return (yield)
+        finally:
+            fcntl.flock(file, fcntl.LOCK_UN)  # A forked child may have inherited the descriptor.
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Disable coverage for differential tests, where it doubles the time.
-
-    The tests of any other file share a worker, so that their caches are filled once.
-    """
-    differential = Path(__file__).parent / "differential"
-    for each in items:
-        if differential in each.path.parents:
-            each.add_marker(pytest.mark.no_cover)
-        elif each.get_closest_marker("xdist_group") is None:
-            each.add_marker(pytest.mark.xdist_group(each.path.stem))
+    """Disable coverage for differential tests, where it doubles the time."""
+    for item in items:
+        if item.nodeid.startswith("tests/differential/"):
+            item.add_marker(pytest.mark.no_cover)
 
 
 def pytest_collection_finish() -> None:
@@ -117,6 +120,14 @@ def pytest_collection_finish() -> None:
     gc.freeze()
     gc.set_threshold(_GC_THRESHOLD)
     gc.enable()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _freeze_what_a_file_has_cached() -> Generator[None]:
+    """Keep full collections short: otherwise each takes a second to visit the growing caches."""
+    yield
+    gc.collect()
+    gc.freeze()
 
 
 def _with_large_stack(test: Callable[..., object]) -> Callable[..., object]:
@@ -244,6 +255,32 @@ def _forced_opt_level(request: pytest.FixtureRequest) -> Generator[None]:
             patch.setattr(f"{module}.IRModule.acceptable_levels", lambda *_: (OptLevel[name],))
             patch.setattr(f"{module}._next_levels", lambda units, *_: [OptLevel[name]] * len(units))
         yield
+
+
+@pytest.fixture(autouse=True)
+def _short_cross_check(request: pytest.FixtureRequest) -> Generator[None]:
+    """Shorten the default cross-check in slow tests of other things. Traces are still replayed.
+
+    Quick tests keep the whole budget: there it finds faults that they do not look for.
+    """
+    test = request.node
+    with pytest.MonkeyPatch.context() as patch:
+        if (
+            test.nodeid.startswith(("tests/cli/", "tests/unit/"))
+            and test.path.name not in _SHOWN_TO_USERS
+            and test.get_closest_marker("thorough")
+            and not test.get_closest_marker("full_cross_check")
+        ):
+            for name in _CROSS_CHECK_BUDGETS:
+                patch.setattr(name, pkgutil.resolve_name(name) // 10)
+        yield
+
+
+@pytest.fixture
+def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Replace pytest's fixture, which lists the folders of all earlier tests to find a number."""
+    name = re.sub(r"\W", "_", request.node.name)[:26]
+    return tmp_path_factory.mktemp(f"{name}_{next(_FOLDER_NUMBERS)}", numbered=False)
 
 
 @pytest.fixture

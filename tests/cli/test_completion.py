@@ -80,7 +80,7 @@ def test_completion_does_not_execute_the_spec_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.thorough
-@pytest.mark.skipif(not BASH, reason="there is no bash here")
+@pytest.mark.needs("bash")
 def test_bash_completes_after_its_word_break_characters(
     shell_env: dict[str, str],
 ) -> None:
@@ -103,7 +103,8 @@ def test_bash_completes_after_its_word_break_characters(
     assert process.stdout == "<WithoutTieBreak ><Message=><WithoutTieBreak >"
 
 
-@pytest.mark.skipif(not FISH, reason="there is no fish here")
+@pytest.mark.thorough
+@pytest.mark.needs("fish")
 def test_fish_completes(shell_env: dict[str, str]) -> None:
     script = f'mc completion fish | source; complete -C "{ISIS}::WithoutT"'
     process = subprocess.run(
@@ -116,7 +117,8 @@ def test_fish_completes(shell_env: dict[str, str]) -> None:
     assert process.stdout == "specs/isis.py::WithoutTieBreak\n"
 
 
-@pytest.mark.skipif(not ZSH, reason="there is no zsh here")
+@pytest.mark.thorough
+@pytest.mark.needs("zsh")
 def test_zsh_completes(shell_env: dict[str, str]) -> None:
     shell = pexpect.spawn(ZSH, ["-f", "-i"], env=shell_env, encoding="utf-8", timeout=60)
     try:

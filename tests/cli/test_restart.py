@@ -2,6 +2,7 @@
 
 import json
 import signal
+import sys
 import time
 import weakref
 from dataclasses import replace
@@ -17,7 +18,7 @@ from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.search import interface
 from modelcheck.engines.sharded.coordinator import Coordinator
 from modelcheck.host import overrun
-from modelcheck.host.supervisor import call_in_child, can_fork
+from modelcheck.host.supervisor import call_in_child
 from modelcheck.limits import TimeLimitExceeded
 from modelcheck.runner.drivers import native_search
 from modelcheck.semantics.interpreter.environment import Misspeculation
@@ -159,6 +160,7 @@ def test_the_compressed_search_finishes_and_writes_no_file(check):
 
 
 @pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_a_compressed_search_by_an_accelerator_is_cross_checked(check):
     Path("spec.py").write_text(SPEC.replace("self.filled >= 0", "list({self.filled, 7})[0] >= 0"))
     report = check(*SAFETY)
@@ -201,6 +203,7 @@ def test_the_first_store_is_released_before_the_second_search(mc_check, stores, 
 
 
 @pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_the_cross_check_compares_the_branches_of_the_first_search(check):
     branches = check(*SAFETY, "-p", "CYCLES=true")["cross_check"]["branches"]
     assert branches["compared"] == branches["taken"] >= 2
@@ -260,6 +263,7 @@ def test_liveness_with_cycles_stays_open_for_lack_of_memory(mc_check):
     assert "--store" not in done.out + done.err
 
 
+@pytest.mark.thorough
 def test_nothing_restarts_once_every_selected_claim_is_violated(check):
     assert "restart" not in check("--property", "few", "-p", "LIMIT=2", "--keep-going")
 
@@ -283,7 +287,7 @@ def test_the_second_search_has_the_same_memory_and_the_rest_of_the_time(mc_check
 
 
 @pytest.mark.thorough
-@pytest.mark.skipif(not can_fork(), reason="a spawned child would not be patched")
+@pytest.mark.skipif(sys.platform != "linux", reason="a spawned child would not be patched")
 @pytest.mark.usefixtures("stores")
 def test_the_first_result_stands_if_the_second_search_is_killed(monkeypatch, capfd):
     def stall():

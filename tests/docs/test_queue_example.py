@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -23,7 +22,7 @@ COMMAND = (
 
 
 @pytest.mark.thorough
-@pytest.mark.skipif(shutil.which("redis-server") is None, reason="needs Redis")
+@pytest.mark.needs("redis-server")
 @pytest.mark.parametrize(
     ("options", "orders", "kept"),
     [

@@ -25,7 +25,7 @@ from types import SimpleNamespace
 import pytest
 from support.behaviour import behaviour
 from support.documents.doc_examples import apply_diff
-from support.oracles.tlc import JAVA
+from support.programs import require_program
 
 import modelcheck
 from modelcheck.cli.main import run
@@ -155,8 +155,8 @@ def test_a_page_matches_the_actual_output(
         monkeypatch.setattr(import_hooks, "time", fast_clock)
     if code == "MC655":
         monkeypatch.setenv("PATH", "")
-    if code == "MC656" and JAVA is None:
-        pytest.skip("needs Java")
+    if code == "MC656":
+        require_program("java")
     with ExitStack() as other_search:
         if code == "MC702":
             Path("states").mkdir()

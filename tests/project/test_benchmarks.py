@@ -433,7 +433,7 @@ def test_tlc_checks_only_the_invariants_of_an_exported_model_that_we_check() -> 
     assert restrict_config(exported, cases["paxos symmetry"]) == f"{expected}SYMMETRY Symmetry\n"
 
 
-@pytest.mark.skipif(find_tools(None).cc is None, reason="needs a C compiler")
+@pytest.mark.needs("cc")
 def test_the_c_baseline_has_the_closed_form_counts() -> None:
     job, *_ = peer_jobs(two_phase_commit(5), find_tools(None))
     outcome = run_job(job, limit_s=60)

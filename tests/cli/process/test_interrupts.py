@@ -112,6 +112,8 @@ def test_an_interrupt_at_any_call_is_reported(
         assert modules <= sys.modules.keys(), fraction
 
 
+@pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_an_interrupt_that_a_finaliser_swallows_during_the_cross_check_is_reported(
     ring, monkeypatch, capsys
 ):

@@ -16,7 +16,7 @@ import pytest
 import modelcheck
 from modelcheck.cli.main import run
 from modelcheck.host import overrun
-from modelcheck.host.supervisor import call_in_child, can_fork
+from modelcheck.host.supervisor import call_in_child
 
 MC = str(Path(sys.executable).with_name("mc"))
 SPEC = """\
@@ -112,7 +112,7 @@ def test_a_killed_solver_keeps_its_violations(
         with overrun.enforced(0):
             time.sleep(3600)
 
-    if not can_fork():
+    if sys.platform != "linux":
         pytest.skip("a spawned child would not be patched")
     monkeypatch.setattr(overrun, "MARGIN_S", 0.05)
     monkeypatch.setattr(f"modelcheck.{last_phase}", stall)

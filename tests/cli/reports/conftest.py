@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 import pytest
+from support.programs import require_program
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
@@ -15,9 +15,7 @@ if TYPE_CHECKING:
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     api = pytest.importorskip("playwright.sync_api", reason="playwright is not installed")
-    path = shutil.which("chromium") or shutil.which("google-chrome")
-    if path is None:
-        pytest.skip("there is no Chromium: the page was not opened in a browser")
+    path = require_program("chromium", "google-chrome")
     quiet = ["--disable-quic", "--disable-background-networking", "--disable-component-update"]
     # Do not emulate a graphics card, nor start a process for each page.
     cheap = [

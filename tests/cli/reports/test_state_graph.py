@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import shlex
-import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeAlias
 from xml.etree import ElementTree as ET
@@ -208,7 +207,7 @@ def test_true_and_one_are_different_nodes() -> None:
     assert {*edges} == {("x = None", "x = True"), ("x = None", "x = 1"), ("x = True", "x = None")}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("key", ["ann", '"ann"', "'ann'", r'"b], \"c"'])
 def test_a_string_key_may_be_quoted_as_reports_print_it(key: str) -> None:
     _, edges = draw(f"s.py::Named --show {shlex.quote(f'up[{key}]')}", 0)
@@ -263,6 +262,7 @@ def test_report_dot_draws_a_spec_that_holds_within_its_constraint() -> None:
     assert "3 nodes, 2 edges" in Path("g.dot").read_text()
 
 
+@pytest.mark.thorough
 def test_a_limit_gives_a_graph_that_says_it_is_incomplete() -> None:
     nodes, _ = draw("s.py::Count --max-depth 2", 20)
     assert [*nodes] == ["n = 0", "n = 1", "n = 2"]
@@ -279,13 +279,15 @@ def test_monotonic_values_are_drawn_modulo_shifts() -> None:
     assert [*draw("rounds.py", 0)[1]] == [("now = 0", "now = 1"), ("now = 1", "now = 0")]
 
 
-@pytest.mark.skipif(shutil.which("dot") is None, reason="needs Graphviz")
+@pytest.mark.thorough
+@pytest.mark.needs("dot")
 def test_values_stay_text_in_an_svg_of_the_python_tier() -> None:
     assert run(["check", "s.py::Plain", "--graph", "g.svg", "--show", "table[key]"]) == 0
     drawn = "".join(ET.parse("g.svg").getroot().itertext())  # noqa: S314  # our own output
     assert r"<b>\"&amp;\\N\x1b" in drawn
 
 
+@pytest.mark.thorough
 def test_a_large_graph_is_refused_before_the_check_with_a_field_to_show(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -296,6 +298,7 @@ def test_a_large_graph_is_refused_before_the_check_with_a_field_to_show(
     assert not Path("g.dot").exists()
 
 
+@pytest.mark.thorough
 def test_a_projection_that_grows_slowly_but_forever_is_refused(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -307,6 +310,7 @@ def test_a_projection_that_grows_slowly_but_forever_is_refused(
     assert "`--show`" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_a_graph_of_exactly_the_limit_is_drawn(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(graph_builder, "MAX_NODES", 3)
     assert len(draw("s.py::Count --max-depth 2", 20)[0]) == 3

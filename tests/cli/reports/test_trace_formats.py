@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Any, Final
 from xml.etree import ElementTree as ET
 
 import pytest
+from support.programs import require_program
 from support.sample_specs import SPEC, write_room_spec
 from support.special_text import HOSTILE, VISIBLE
 
@@ -190,9 +190,7 @@ def read_mermaid(text: str) -> list[str]:
 
 def read_dot(text: str) -> list[str]:
     """Return the text labels that Graphviz renders."""
-    program = shutil.which("dot")
-    if program is None:
-        pytest.skip("there is no Graphviz: the graph was not drawn")
+    program = require_program("dot")
     drawn = subprocess.run(  # trusted arguments
         [program, "-Tsvg"], input=text.encode(), capture_output=True, check=True
     )
@@ -201,6 +199,7 @@ def read_dot(text: str) -> list[str]:
     return ["".join(each.itertext()) for each in root.iter("{http://www.w3.org/2000/svg}text")]
 
 
+@pytest.mark.thorough
 def test_a_trace_has_each_state_in_the_informal_trace_format() -> None:
     trace = read_itf(report("itf", "check", "post.py::Read", code=12))
     start, sent, fetched = trace["states"]

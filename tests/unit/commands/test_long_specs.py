@@ -96,6 +96,7 @@ def test_the_lints_of_a_long_action_are_linear(run, spy) -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(("actions", "budget"), [(49, 10), (50, None), (50, ALL_TRANSITIONS)])
+@pytest.mark.full_cross_check
 def test_short_specs_and_tours_guess_for_every_action(run, spy, actions, budget) -> None:
     states, walks = spy(CrossChecker, "inspect"), spy(CrossChecker, "start")
     guesses = spy(ArgumentGuesser, "guess")
@@ -104,6 +105,7 @@ def test_short_specs_and_tours_guess_for_every_action(run, spy, actions, budget)
 
 
 @pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_a_deep_path_guesses_for_a_sample_of_many_actions(run, spy) -> None:
     states, guesses = spy(CrossChecker, "inspect"), spy(ArgumentGuesser, "guess")
     disassemblies = spy(dis, "get_instructions")
@@ -218,6 +220,7 @@ def test_a_sharded_search_meets_an_intermediate_overflow_again(later_budget, tmp
     assert explained
 
 
+@pytest.mark.thorough
 def test_an_intermediate_value_late_in_a_long_step_is_found_in_the_end(run, monkeypatch) -> None:
     monkeypatch.setattr(widening, "_MAX_INTERPRETED", 30)
     body = """
@@ -271,6 +274,7 @@ def elif_chain(tests: list[str]) -> str:
     return one_action("el".join(arms) + "else:\n    self.n = 0")
 
 
+@pytest.mark.thorough
 def test_a_chain_that_barely_overflows_the_stack_compiles(load) -> None:
     assert load(elif_chain([f"self.n == {n}" for n in range(194)])).runtime is None
 

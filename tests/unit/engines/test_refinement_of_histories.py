@@ -113,6 +113,7 @@ def check(folder: Path, engine: str, abstract: str = ABSTRACT, name: str = "") -
 
 @pytest.mark.thorough
 @ENGINES
+@pytest.mark.full_cross_check
 def test_a_mapping_without_the_fields_of_the_history_holds_and_is_cross_checked(
     engine: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -257,6 +257,7 @@ def test_a_lemma_that_is_true_only_at_small_sizes_proves_nothing(
 
 
 @pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_the_cross_check_refutes_a_lemma_that_the_solver_wrongly_proved(
     room: PreparedSpec, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -370,6 +371,7 @@ def test_a_certificate_cannot_choose_the_relational_form_of_a_spec_that_has_none
         recheck_certificate(save(tmp_path, altered), None, None)
 
 
+@pytest.mark.thorough
 def test_a_lemma_that_is_not_unicode_is_refused(tmp_path: Path, certificate: Certificate) -> None:
     path = save(tmp_path, certificate)
     path.write_bytes(path.read_bytes().replace(b"def unique", rb"def \ud800"))
@@ -377,6 +379,7 @@ def test_a_lemma_that_is_not_unicode_is_refused(tmp_path: Path, certificate: Cer
         recheck_certificate(path, None, None)
 
 
+@pytest.mark.thorough
 def test_a_lemma_without_its_obligations_is_not_assumed(
     tmp_path: Path, certificate: Certificate
 ) -> None:

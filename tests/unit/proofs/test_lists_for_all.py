@@ -207,6 +207,7 @@ def test_a_list_that_grows_forever_has_a_counterexample_to_induction(
         ("token_bag", bags, "_combine", lambda _, bag, __: bag),
     ],
 )
+@pytest.mark.full_cross_check
 def test_the_cross_check_finds_an_operation_that_is_encoded_wrongly(
     name: str,
     module: object,

@@ -106,6 +106,7 @@ def test_the_templates_follow_a_rank_from_a_packet_to_a_buffer() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", ["FifoPackets", "FifoDrained"])
+@pytest.mark.full_cross_check
 def test_a_proof_about_packets_passes_the_cross_check_and_the_recheck(
     name: str, tmp_path: Path
 ) -> None:

@@ -253,6 +253,7 @@ def random_model(folder: Path, seed: int, count: int) -> Path:
 
 @needs_tlc
 @pytest.mark.thorough
+@pytest.mark.full_cross_check
 def test_random_values_are_chosen_as_in_tlc_also_by_compiled_code(tmp_path):
     jar = Path(PACKAGE.origin).with_name("tla2tools.jar")
     assert run(["import", str(random_model(tmp_path, seed=1, count=12)), "--tlc", str(jar)]) == 0

@@ -52,7 +52,7 @@ def search(tmp_path):
     return run_search
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("statement", ["pass", OUTSIDE_THE_COMPILED_SUBSET])
 @pytest.mark.parametrize("choice", ["oneof(subsets(range(6)))", "mc.oneof(mc.subsets(range(6)))"])
 def test_the_subsets_of_a_choice_are_not_built_for_each_run(search, monkeypatch, choice, statement):
@@ -69,8 +69,9 @@ def test_the_subsets_of_a_choice_are_not_built_for_each_run(search, monkeypatch,
     assert SUCCESSORS <= len(built) <= 10 * SUCCESSORS
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("choice", ["oneof(subsets(range(6)))", "frozenset({oneof(range(64))})"])
+@pytest.mark.full_cross_check
 def test_the_cross_check_does_not_read_the_options_for_each_step(search, monkeypatch, choice):
     read, original = [], Reader.read_field
     monkeypatch.setattr(Reader, "read_field", lambda *call: read.append(1) or original(*call))
