@@ -13,7 +13,10 @@ from support.certificates import all_obligations, build_test_certificate
 from support.certified_gate import Certified, run_certified_gate
 from support.fuzzing import example_count
 from support.oracles.cvc5_solver import parse_with_cvc5, solve_with_cvc5
+from support.spec_library import BY_SPEC
 
+from modelcheck.gate.job import Job
+from modelcheck.gate.job_collection import collect_jobs
 from modelcheck.limits import Deadline
 from modelcheck.manifests.discovery import discover
 from modelcheck.manifests.parser import DEFAULT_MODEL, get_model, read_manifest
@@ -28,7 +31,10 @@ from modelcheck.proofs.smt.terms import Formula, Term, as_term, z3
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.semantics.results.proof import InductionProof
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "two_phase_commit-for_all3-QF_BV",
+    "test_both_solvers_agree_on_valid_and_invalid_obligations[g_set]",
+)
 
 SPECS = Path(__file__).parents[3] / "specs"
 
@@ -137,10 +143,19 @@ def test_cvc5_contradicts_no_proof_that_a_manifest_declares(
     )
 
 
-def test_the_library_passes_the_gate(certified: list[Certified], tmp_path: Path) -> None:
+@BY_SPEC
+def test_a_library_spec_passes_the_gate(
+    path: Path, certified: list[Certified], tmp_path: Path
+) -> None:
     # It follows the test above, and proves whatever that has not certified.
-    done = run_certified_gate(SPECS, certified, tmp_path)
+    done = run_certified_gate(path, certified, tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_library_has_its_declared_counts_and_no_orphan_manifest() -> None:
+    plan = collect_jobs(SPECS, slow=False)
+    assert plan.folder.min_specs is not None
+    assert [step for step in plan.steps if not isinstance(step, Job)] == []
 
 
 EVALUATION = [InductionProof(("evaluation",), 1)]
