@@ -30,6 +30,8 @@ pytestmark = pytest.mark.thorough
 
 ALL_N = Path(__file__).parents[2] / "specs" / "all_n"
 RESILIENCE, FAULTS = "N > 3 * T", "F <= T"
+SHARES_PROOFS = pytest.mark.xdist_group("cached proofs")
+"""Keeps the tests that call `prove_cached` with the same arguments in one process."""
 
 
 @cache
@@ -54,6 +56,7 @@ def needed_assumptions(outcome: Outcome, claim: str) -> set[str]:
         ("majority_vote.py", "N"),
     ],
 )
+@SHARES_PROOFS
 def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
     outcome = prove_cached(name, for_all)
     assert {each.verdict for each in outcome.result.properties} == {
@@ -75,6 +78,7 @@ def test_every_claim_is_proved_for_every_size(name: str, for_all: str) -> None:
         ("srikanth_toueg.py", "relay_when_quiet", {FAULTS, RESILIENCE}),
     ],
 )
+@SHARES_PROOFS
 def test_each_claim_needs_the_assumptions_that_the_literature_says(
     name: str, claim: str, carried_by: set[str]
 ) -> None:

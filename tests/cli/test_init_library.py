@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import tomlkit
 
 from modelcheck.cli.app import mc_group
 from modelcheck.cli.main import run
@@ -40,6 +41,7 @@ def tree() -> dict[str, bytes | None]:
     return {p.as_posix(): p.read_bytes() if p.is_file() else None for p in Path().rglob("*")}
 
 
+@pytest.mark.thorough
 def test_the_list_has_one_line_for_each_protocol(capsys) -> None:
     assert run(["init", "--list"]) == 0
     rows = [line.split(maxsplit=1) for line in capsys.readouterr().out.splitlines()]
@@ -140,6 +142,14 @@ def test_a_copy_loads_and_has_the_gate_jobs_of_the_original(protocol) -> None:
 def test_a_copy_passes_the_check_and_the_gate(protocol) -> None:
     assert run(["init", "specs/mine", "--from", protocol]) == 0
     assert run(["check", "specs/mine.py"]) == 0
+    # The test above compares all the jobs. Here the default model is enough, with one quick proof.
+    manifest = tomlkit.parse(Path("specs/mine.toml").read_text(encoding="utf-8"))
+    default = manifest["models"]["default"]
+    if protocol != "g_set":
+        for key in ("proved", "forAll"):
+            default.pop(key, None)
+    manifest["models"] = {"default": default}
+    Path("specs/mine.toml").write_text(tomlkit.dumps(manifest), encoding="utf-8")
     assert run(["gate", "--workers", "1"]) == 0
 
 
@@ -153,6 +163,7 @@ def test_a_renamed_copy_with_imports_holds_and_keeps_the_digest_of_its_claims(pr
     assert f'claims = "{digest}"' in Path("mine.toml").read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("newline", [b"\n", b"\r\n"])
 def test_an_identical_helper_is_kept(newline, capsys) -> None:
     assert run(["init", "first", "--from", "leader_total_order"]) == 0
@@ -163,7 +174,7 @@ def test_an_identical_helper_is_kept(newline, capsys) -> None:
     assert Path("orders.py").read_bytes() == helper
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("protocol", "existing"),
     [

@@ -178,6 +178,8 @@ def test_a_process_that_misses_its_own_write_violates_both() -> None:
 @pytest.mark.parametrize("engine", ["native", "python", "tier"])
 def test_abd_is_linearizable_for_any_number_of_reads_only_with_the_write_back(engine: str) -> None:
     text = ABD.read_text(encoding="utf-8")
+    if engine != "native":  # One reader needs the write-back too, in far fewer states.
+        text = text.replace("Client(Symmetric, size=3)", "Client(Symmetric, size=2)")
     result = explore(f"{text}\nclass S(Abd): ...", engine)
     assert [type(each.verdict) for each in result.properties] == [Holds]
     assert (result.symmetry != NO_SYMMETRY) == (engine == "native")
