@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 from functools import cache
+from random import Random
 from typing import TypeAlias
 
 import pytest
@@ -41,10 +43,17 @@ from modelcheck.ir.types import (
     show_type,
 )
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
+from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.trace import State
 
 pytestmark = [
-    pytest.mark.thorough,
+    pytest.mark.thorough_except(
+        "test_the_canonical_state_is_constant_on_an_orbit",
+        "test_the_excluded_bit_does_not_affect_the_canonical_state[3]",
+        "two words",
+        "test_the_permutations_of_five_nodes_have_one_orbit_for_each_cycle_type",
+        "test_whole_orbits_of_each_container_have_one_canonical_state",
+    ),
     pytest.mark.no_cover,  # coverage nearly doubles the time
 ]
 
@@ -322,3 +331,65 @@ def test_the_excluded_bit_does_not_affect_the_canonical_state(size: int) -> None
     excluded = canonical.layout.excluded_mask
     for graph in range(1 << size * size):
         assert canonical(graph | excluded) == canonical(graph) | excluded
+
+
+TRIO = SortType("Process", 3, symmetric=True)
+ONE, TWO, THREE = (RecordType(name, (("node", TRIO),)) for name in ("One", "Two", "Three"))
+MEMBERS: tuple[Type, ...] = (
+    TRIO,
+    optional(TRIO),
+    record_type([TRIO, PHASE]),
+    record_type([PLACE, TRIO, BOOL]),
+    record_type([TRIO, TRIO]),
+    record_type([MESSAGE, TRIO]),
+    UnionType((ONE, TWO, THREE)),
+    UnionType((NONE, record_type([BOOL, TRIO]), PHASE, TWO)),
+)
+
+
+def random_value(rng: Random, type_: Type) -> Value:
+    """Return a value; small collections are the most likely to have ties between elements."""
+    match type_:
+        case SetType(element=element):
+            return frozenset(random_value(rng, element) for _ in range(rng.randint(0, 5)))
+        case ListType(element=element, max_length=int() as most):
+            return tuple(random_value(rng, element) for _ in range(rng.randint(0, most)))
+        case BagType(element=element, max_count=int() as most):
+            keys = sorted(random_value(rng, SetType(element)), key=repr)
+            return BagValue((key, rng.randint(1, most)) for key in keys)
+        case MapType(key=key, value=value):
+            keys = sorted(random_value(rng, SetType(key)), key=repr)
+            return MapValue((each, random_value(rng, value)) for each in keys)
+        case _:
+            return rng.choice([*enumerate_type(type_)])
+
+
+@pytest.mark.parametrize("member", MEMBERS, ids=show_type)
+def test_whole_orbits_of_each_container_have_one_canonical_state(member: Type) -> None:
+    rng = Random(0)  # noqa: S311  # not for secrets
+    group = SymmetryGroup(tuple(SortPartition(sort, ((0, 1, 2),)) for sort in (TRIO, MESSAGE)))
+    if "Message" not in repr(member):  # One sort has algorithms of its own.
+        group = SymmetryGroup(group.sorts[:1])
+    renamings = list(all_permutations(group))
+    for types_ in (
+        (SetType(member),),
+        (BagType(member, 2), MapType(TRIO, PHASE)),
+        (MapType(member, BOOL), member),
+        (MapType(TRIO, member), ListType(member, 2)),
+        (MapType(PLACE, SetType(member)), MapType(TRIO, SetType(PLACE))),
+    ):
+        canonical = cached_canonicaliser.__wrapped__(types_, group)
+        for _ in range(240 // len(renamings)):
+            state = tuple(random_value(rng, type_) for type_ in types_)
+            least = canonical.checked_canonical_form(state, renamings)
+            assert any(permute_state(state, each) == least for each in renamings)
+
+
+def test_the_permutations_of_five_nodes_have_one_orbit_for_each_cycle_type() -> None:
+    # Every node has one edge in and one out, so only trying them tells a pair from a triangle.
+    canonical = cached_canonicaliser((MapType(PROCESS, PROCESS),), sample_groups()[0])
+    nodes = enumerate_type(PROCESS)
+    states = (
+        (MapValue(zip(nodes, images, strict=True)),) for images in itertools.permutations(nodes)
+    )
+    assert len({canonical.checked_canonical_form(state, ()) for state in states}) == 7

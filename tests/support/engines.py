@@ -4,22 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
 from typing import Final
 
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import EngineOptions, OptLevel
 from modelcheck.engines.python.loaded_spec import Program
+from modelcheck.engines.python.transition_system import successors
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
+from modelcheck.runner.drivers.searched import StateReader, StoredSearch
 from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
 from support.fuzzing import IS_FUZZING
 from support.spec_library import lower_cached_spec
 
 _PROJECT: Final = Path(__file__).parents[2]
+_SAMPLED_STATES: Final = 60
 
 
 def load_program(path: Path, name: str, **parameters: str) -> Program:
@@ -54,13 +58,32 @@ def explore_native(
 ) -> Result:
     """Run the native engine without symmetry, and relabel the result as the Python engine's.
 
-    Asserts that all the optimisation levels give the same result.
+    Asserts that all the optimisation levels give the same result, and that CPython takes a sample
+    of the steps: a `Result` has only counts and traces, which a wrong value seldom changes.
     """
+
+    def check_and_pass_on(stored: StoredSearch) -> None:
+        _assert_steps_are_those_of_cpython(program, stored.reader)
+        if options.on_stored is not None:
+            options.on_stored(stored)
+
+    checking = replace(options, on_stored=check_and_pass_on)
     result, *others = (
-        explore(program, options, native_options(workers, is_symmetric=False, opt_level=opt_level))
+        explore(program, checking, native_options(workers, is_symmetric=False, opt_level=opt_level))
         for opt_level in opt_levels
     )
     assert all(other == result for other in others)
     assert result.engine == "native"
     assert result.symmetry == NO_SYMMETRY
     return replace(result, engine="python", note=None)
+
+
+def _assert_steps_are_those_of_cpython(program: Program, reader: StateReader) -> None:
+    """Check that some stored states, from all depths, are successors of their parents."""
+    if reader.module.field_names() != program.module.field_names():
+        return  # The search has added or dropped fields.
+    children = range(0, reader.size, reader.size // _SAMPLED_STATES + 1)
+    for parent, group in groupby(children, reader.parent):
+        if parent >= 0:
+            expected = {step.state for step in successors(program, reader.values(parent))}
+            assert {*map(reader.values, group)} <= expected, f"after {reader.values(parent)}"
