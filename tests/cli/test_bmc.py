@@ -167,6 +167,7 @@ class Lamp(Spec):
 '''
 
 
+@pytest.mark.thorough
 def test_bmc_finds_liveness_violations_by_stuttering(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -151,6 +151,7 @@ def test_an_alias_works_on_the_python_tier(run_on_relay: Command) -> None:
     assert "violated   history.no_duplication" in report
 
 
+@pytest.mark.thorough
 def test_a_short_name_shows_the_trace_to_a_cover(run_on_relay: Command) -> None:
     _, report = run_on_relay(f"check relay.py --property some_delivery {PYTHON}")
     assert report.startswith("reached    history.some_delivery")
@@ -167,7 +168,7 @@ def test_variants_declare_short_names_and_are_reported_with_full_ones(
     assert "Violates `history.no_duplication`." in run_on_relay("doc relay.py")[1]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("arguments", "source"),
     [
@@ -259,6 +260,7 @@ def test_why_finds_the_variant_whose_trace_an_alias_selects(run_on_relay: Comman
         )
 
 
+@pytest.mark.thorough
 def test_conform_checks_the_claim_that_an_alias_selects(run_on_relay: Command) -> None:
     events = [{"event": name, "node": "Node1"} for name in ("send", "receive", "receive")]
     Path("log.jsonl").write_text("\n".join(map(json.dumps, events)), "utf-8")
@@ -288,6 +290,7 @@ def test_an_ambiguous_lookup_lists_the_candidates() -> None:
         modelcheck.load("relay.py").initial_state.claim_values["no_creation"]
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("run_on_relay")
 def test_the_explorer_finds_a_path_to_an_alias() -> None:
     found = find_path(prepare_single_spec("relay.py::Twice", ()), Trace(()), "once")
@@ -349,6 +352,7 @@ def test_the_summary_shows_a_proof_that_the_manifest_names_by_an_alias(
     assert any("no_duplication" in line and "by induction" in line for line in lines)
 
 
+@pytest.mark.thorough
 def test_lemmas_that_hold_share_a_line_after_the_guarantees(run_on_relay: Command) -> None:
     assert verdicts(run_on_relay(f"check relay.py {PYTHON}")[1]) == [
         "holds history.no_creation relay.py:11",

@@ -459,6 +459,7 @@ def test_an_infinite_search_for_sequential_consistency_ends_by_default(classifie
     assert result["exit_code"] == 20
 
 
+@pytest.mark.thorough
 def test_the_suggested_history_is_over_the_sort_that_receives(capsys):
     isis = Path(__file__).parents[1] / "catalogue" / "specs" / "isis_by_state.py"
     assert run(["classify", str(isis)]) != 0

@@ -232,6 +232,7 @@ def test_a_mistake_in_the_command_is_named(arguments: str, message: str, capsys:
     assert message in error(capsys, arguments)
 
 
+@pytest.mark.thorough
 def test_a_folder_with_a_spec_stands_for_its_logs_only_with_an_option_for_logs(
     capsys: Capture,
 ) -> None:

@@ -231,6 +231,7 @@ def test_a_quiet_pass_states_each_assumption_once(mc_classify: Classify) -> None
     assert mc_classify(f"{QUEUE} --quiet", logs)[1].count("sources without events") == 1
 
 
+@pytest.mark.thorough
 def test_specs_in_a_subfolder_are_found_beside_other_files(mc_classify: Classify) -> None:
     Path("specs").mkdir()
     spec = ["from modelcheck import Spec", "class Empty(Spec): pass"]

@@ -375,6 +375,7 @@ def saved_report(spec: str, form: str) -> str:
     return Path("out").read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 def test_itf_output_has_bigints_and_a_type_for_each_variable() -> None:
     text = saved_report("Rich", "itf")
     trace = json.loads(text)
@@ -407,6 +408,7 @@ def test_itf_output_of_earlier_versions_still_loads() -> None:
     assert replay("Rich", json.dumps({"vars": ["net", "last"], "states": states})) == 0
 
 
+@pytest.mark.thorough
 def test_a_lasso_written_as_itf_is_replayed_with_its_own_length(capsys) -> None:
     text = saved_report("Looping", "itf")
     assert (replay("Live", text), replay("Looping", text)) == (12, 0)

@@ -161,7 +161,7 @@ def test_a_rejected_spec_does_not_stop_the_others(capsys: Capture, write_spec) -
     assert lines[-4:-2] == ["s.py::Empty: not checked (see above)", "s.py::Retry: holds"]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
@@ -234,7 +234,7 @@ def test_a_base_that_can_run_is_not_skipped(text: str, capsys: Capture, write_sp
     assert "s.py::Bug" in output.out + output.err
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "member"),
     [
@@ -286,6 +286,7 @@ class Once({base}):
     assert codes(capsys, "-p", "LIMIT=3") == {"Retry": 12, "Once": 12}
 
 
+@pytest.mark.thorough
 def test_a_variant_of_a_skipped_base_is_checked(capsys: Capture, write_spec) -> None:
     base = replace_once(BUG, "    FIXED = False\n", "")
     write_spec(base + FIX + '@variant(breaks="is_bit")\nclass Old(Bug):\n    FIXED = False\n')
@@ -357,6 +358,7 @@ def test_a_parameter_of_the_module_keeps_its_name(
     assert model.split() == capsys.readouterr().out.partition("model")[2].split()[:2]
 
 
+@pytest.mark.thorough
 def test_a_variant_keeps_the_constant_that_it_overrides(capsys: Capture, write_spec) -> None:
     write_spec(BUG + '@variant(breaks="is_bit")\nclass Undone(Bug):\n    FIXED = False\n')
     found = reports(capsys, "-p", "FIXED=true", "--variant", "all", "--engine", "python")
@@ -448,7 +450,7 @@ def test_other_commands_set_a_class_constant(write_spec) -> None:
 # --- Fields of a component.
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "text",
     [
@@ -467,6 +469,7 @@ def test_an_assigned_argument_of_a_component_is_a_field(
     assert (report["exit_code"], report["distinct"]) == (0, 3 * 2)
 
 
+@pytest.mark.thorough
 def test_a_field_that_starts_from_a_mutable_argument_is_left_to_python(
     capsys: Capture, write_spec
 ) -> None:
@@ -477,6 +480,7 @@ def test_a_field_that_starts_from_a_mutable_argument_is_left_to_python(
     assert (report["exit_code"], report["distinct"], report["engine"]) == (0, 3 * 2, "python")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.thorough)])
 def test_a_class_constant_may_be_the_argument_of_a_component(
     engine: str, capsys: Capture, write_spec
@@ -487,6 +491,7 @@ def test_a_class_constant_may_be_the_argument_of_a_component(
     assert (report["exit_code"], report["distinct"]) == (0, 4 * 2)
 
 
+@pytest.mark.thorough
 def test_each_spec_of_a_file_says_that_it_is_not_compiled(capsys, write_spec):
     write_spec(replace_once(BUG, "n: int = 0", "n: int = 0\n    ratio: float = 0.5") + FIX)
     run(["check", "s.py"])

@@ -90,6 +90,7 @@ def test_a_rejected_variant_does_not_affect_the_others(capsys: pytest.CaptureFix
     )
 
 
+@pytest.mark.thorough
 def test_an_undeclared_violation_has_its_own_row(capsys: pytest.CaptureFixture[str]) -> None:
     dark = "    @invariant\n    def dark(self) -> bool:\n        return len(self.on) < 2\n\n"
     spec = replace_once(SPEC, "    @cover", f"{dark}    @cover")
@@ -103,6 +104,7 @@ def test_an_undeclared_violation_has_its_own_row(capsys: pytest.CaptureFixture[s
     ) in out
 
 
+@pytest.mark.thorough
 def test_a_narrow_terminal_omits_the_states_column(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -114,6 +116,7 @@ def test_a_narrow_terminal_omits_the_states_column(
     assert row == f"Bright  {long}  after 2  as declared"
 
 
+@pytest.mark.thorough
 def test_a_report_fits_a_narrow_terminal(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -127,6 +127,7 @@ def test_every_format_and_command_takes_the_trace(monkeypatch, mc):
     assert (claim.verdict, claim.run.depth, claim.is_hunted) == ("violated", 12, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("few_jobs")
 def test_without_a_violation_it_says_what_was_exercised(mc):
     Path("idle.py").write_text(SPEC + UNTESTED)
@@ -143,6 +144,7 @@ def test_without_a_violation_it_says_what_was_exercised(mc):
     )
 
 
+@pytest.mark.thorough
 def test_an_uncompiled_spec_is_hunted_in_python(mc):
     Path("rollout.py").write_text(SPEC.replace("self.stage + 1,", "int(self.stage + 1.5),"))
     report = mc("check", EAGER, "--hunt", "--json").json
@@ -216,6 +218,7 @@ def test_a_hunt_that_fails_leaves_the_search_alone(monkeypatch, long_searches, e
     assert len(long_searches) == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["native", "python"])
 def test_no_depth_is_safe_if_a_violation_could_not_be_replayed(monkeypatch, engine, mc):
     def overrun(*_):
@@ -249,6 +252,7 @@ def test_the_safe_depth_is_below_the_shortest_counterexample(engine, mc):
     assert depths == {None, 0, 1, 2}
 
 
+@pytest.mark.thorough
 def test_an_undecided_search_gives_the_next_steps_that_fit(mc):
     text = mc("check", "rollout.py", "--max-depth", "3").flat_out
     assert "the safety claims hold in all traces of up to 3 steps" in text
@@ -269,6 +273,7 @@ def test_an_undecided_search_gives_the_next_steps_that_fit(mc):
 # --- Simulation, variants and the gate.
 
 
+@pytest.mark.thorough
 def test_a_simulation_stops_when_nothing_is_left_to_find(mc):
     def runs(*flags):
         arguments = "simulate", EAGER, "-p", "STAGES=1", "--runs", "15", "--json", *flags

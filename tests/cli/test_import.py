@@ -48,6 +48,7 @@ def mc_import(tmp_path, monkeypatch, capsys):
     return call
 
 
+@pytest.mark.thorough
 def test_the_spec_is_formatted_and_written_beside_the_module(mc_import):
     code, output = mc_import(comment="A clock.")
     assert code == 0
@@ -65,7 +66,7 @@ def test_the_spec_is_formatted_and_written_beside_the_module(mc_import):
     )
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("comment", ["\\N \\in /\\", '""""; x = 1 \\""" "' * 30, "界" * 150])
 def test_a_comment_stays_text_within_100_columns(mc_import, comment):
     assert mc_import(comment=comment)[0] == 0
@@ -74,6 +75,7 @@ def test_a_comment_stays_text_within_100_columns(mc_import, comment):
     assert max(map(wcswidth, text.splitlines())) <= 100
 
 
+@pytest.mark.thorough
 def test_a_file_is_overwritten_only_with_force(mc_import):
     SPEC.write_text("mine")
     code, output = mc_import()
@@ -97,6 +99,7 @@ def test_a_missing_configuration_names_the_option(mc_import):
     assert "`--config`" in output
 
 
+@pytest.mark.thorough
 def test_the_lines_that_do_not_compile_are_listed(mc_import):
     code, output = mc_import(source=SOURCE.replace("% 12", '% int(f"{self.hour / 7:.0f}9")'))
     assert code == 0
@@ -104,6 +107,7 @@ def test_the_lines_that_do_not_compile_are_listed(mc_import):
     assert f"{SPEC}:{len(SPEC.read_text().splitlines())}:" in output
 
 
+@pytest.mark.thorough
 def test_a_spec_that_does_not_load_is_kept(mc_import):
     code, output = mc_import(source=SOURCE + "def (")
     assert code == 150

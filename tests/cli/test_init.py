@@ -97,6 +97,7 @@ def test_the_suggested_command_works_for_a_folder_that_looks_like_an_option(caps
     assert run(shlex.split(capsys.readouterr().out.partition("now: mc ")[2])) == 0
 
 
+@pytest.mark.thorough
 def test_a_name_that_shadows_a_module_of_the_checker_is_rejected_or_works(folder) -> None:
     if run(["init", "warnings"]) == 0:
         assert run(["check", "warnings.py"]) == 0

@@ -69,12 +69,13 @@ def test_what_cannot_be_unrolled_is_refused_by_line(write_spec, capsys, command,
     assert re.search(rf"MC356.* more than .*\n.*large.py:{LINES[part]}:", capsys.readouterr().err)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("start", "code"), [(0, 0), (1, 12)])
 def test_membership_in_a_long_range_is_not_unrolled(write_spec, start, code):
     assert run(["prove", write_spec(claim=f"self.x in range({start}, 2**50)")]) == code
 
 
+@pytest.mark.thorough
 def test_compiled_code_tests_membership_in_a_range_without_a_loop(write_spec):
     ranges = ["0, 2**60", "-7, 2**60, 3", "2**60, -3, -4", "5, -2**60, -2", "4, 4", "-2, 3, -1"]
     numbers = range(-9, 10)
@@ -93,6 +94,7 @@ def test_a_violation_is_explained_without_listing_a_range(write_spec, capsys):
     assert re.search(r"self.x in range\(1, 2\*\*50\).* 0\n", capsys.readouterr().out)
 
 
+@pytest.mark.thorough
 def test_the_slow_path_does_not_list_the_iterations_of_a_loop(write_spec):
     step = "self.x = math.gcd(2**60, 2**50); self.y = self.x * 2**40 % 97"
     assert run(["check", write_spec(field="y: int = 0", step=step)]) == 12

@@ -186,7 +186,7 @@ def test_parts_that_are_only_never_true_together_are_not_said_to_stay_false(run_
     assert "in later states, the reason may differ" in text
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @every_engine
 def test_every_engine_tells_what_stays_false(run_on_spec, extra, engine):
     spec = MEMBER.format("return self.up and self.trusted") + extra

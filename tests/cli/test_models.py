@@ -23,7 +23,7 @@ def json_reports(capsys: pytest.CaptureFixture[str], *words: str) -> list[dict[s
     return [json.loads(line) for line in capsys.readouterr().out.splitlines()]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("words", "model", "lamps"),
     [
@@ -43,6 +43,7 @@ def test_a_model_sets_parameters_and_the_command_line_overrides_them(
     assert (report["model"], report["parameters"]) == (model, {"Lamp": lamps})
 
 
+@pytest.mark.thorough
 def test_variants_are_checked_with_the_same_model(capsys: pytest.CaptureFixture[str]) -> None:
     result = json_reports(capsys, "room.py", "--model", "large", "--variant", "all")
     assert [(each["model"], each["parameters"]) for each in result] == [("large", {"Lamp": 3})] * 2
@@ -77,6 +78,7 @@ def test_a_parameter_given_twice_is_an_error_with_a_model_too(
     assert "error[MC117]" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_debug_uses_the_parameters_of_the_model() -> None:
     result = find_trace("room.py::Bright", (), "one_lamp", model="large")
     assert result.spec.parameters == (("Lamp", "3"),)

@@ -48,6 +48,7 @@ def test_an_invariant_is_proved_for_all_integers() -> None:
     assert run(["prove", "epochs.py", "--property", "behind"]) == 0
 
 
+@pytest.mark.thorough
 def test_bmc_finds_the_first_multiple_of_the_period(capsys: pytest.CaptureFixture[str]) -> None:
     run(["bmc", "epochs.py", "--max-depth", "2", "--keep-going"])
     lines = [" ".join(each.split()) for each in capsys.readouterr().out.splitlines()]

@@ -121,6 +121,7 @@ def distinct(report: str) -> int:
 # --- Searches
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("options", "states"),
     [
@@ -190,6 +191,7 @@ def test_a_variant_that_overrides_a_process_loses_an_update(
     assert "swap" in text
 
 
+@pytest.mark.thorough
 def test_a_saved_trace_violates_the_claim_only_in_its_variant(run_on_spec: Command) -> None:
     run_on_spec("check counter.py::Racy --engine python --report json -o run.json")
     assert "is not violated" not in run_on_spec("replay counter.py::Racy run.json")[1]
@@ -233,6 +235,7 @@ def test_tlc_counts_the_same_states_in_the_export(run_on_spec: Command, tmp_path
 # --- Proofs
 
 
+@pytest.mark.thorough
 def test_bmc_encodes_a_process_whose_first_frame_lacks_a_later_local(run_on_spec: Command) -> None:
     spec = f"""{HEADER}
 class Late(Spec):
@@ -320,7 +323,7 @@ class Holds(Spec):
     assert lower(load_spec_file(path, {}), "Holds").module.has_bodies
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("value", "code"), [("0.5", "MC135"), ("[]", "MC218")])
 def test_a_local_that_cannot_be_compiled_is_reported_without_its_frame(
     run_on_spec: Command, value: str, code: str
@@ -363,6 +366,7 @@ def test_a_proof_for_every_size_refuses_a_loop_with_the_bounds_of_one(
     assert "for k in range(N):" in text
 
 
+@pytest.mark.thorough
 def test_a_proof_for_every_size_refuses_a_local_with_the_bounds_of_one(
     run_on_spec: Command,
 ) -> None:
@@ -527,7 +531,7 @@ def write_log(*events: str) -> None:
     Path("log.jsonl").write_text("\n".join(map(json.dumps, entries)), encoding="utf-8")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("prefix", ["", "increment.", "increment_"])
 def test_a_log_names_steps_by_their_labels(run_on_spec: Command, prefix: str) -> None:
     race = f"a {prefix}read 0", f"b {prefix}read 0", f"a {prefix}swap 1"
@@ -537,6 +541,7 @@ def test_a_log_names_steps_by_their_labels(run_on_spec: Command, prefix: str) ->
     assert "differs" in run_on_spec("conform counter.py log.jsonl")[1]
 
 
+@pytest.mark.thorough
 def test_a_step_from_another_label_is_explained_by_where_the_process_waits(
     run_on_spec: Command,
 ) -> None:
@@ -559,7 +564,7 @@ def saw(who: Thread, counter: int):
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("hidden", "step"),
     [
@@ -588,6 +593,7 @@ def test_a_log_of_a_single_process_conforms(run_on_spec: Command) -> None:
 # --- The Python API
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("run_on_spec")
 def test_a_loaded_model_takes_the_steps_of_a_process() -> None:
     state = modelcheck.load("counter.py").initial_state

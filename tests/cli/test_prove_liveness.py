@@ -203,7 +203,7 @@ def prove(capsys: pytest.CaptureFixture[str], members: str, *words: str) -> tupl
     return code, " ".join((shown.out + shown.err).split())
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", FALSE)
 def test_a_trap_is_not_proved(name: str) -> None:
     assert not is_proved(FALSE[name])

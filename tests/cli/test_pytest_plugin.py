@@ -163,6 +163,7 @@ def test_specs_claims_and_variants_are_tests_with_one_search_per_class(
     ]
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("requests")
 def test_a_node_id_selects_a_claim_that_the_source_does_not_show(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -193,6 +194,7 @@ def test_a_spec_test_that_runs_alone_shows_the_whole_report(
     assert len(requests) == 2
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("requests")
 def test_a_rejected_spec_shows_its_diagnostic_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -215,6 +217,7 @@ def test_pytest_modules_are_not_collected_as_specs(
     assert requests == []
 
 
+@pytest.mark.thorough
 def test_a_vacuous_claim_is_a_warning(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[CheckRequest]
 ) -> None:
@@ -262,7 +265,7 @@ MARKS = "pytestmark = [pytest.mark.quick, pytest.mark.parameters(Lamp=3)]"
 THREE = "pytest.mark.parameters(Lamp=3)"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "marks",
     [
@@ -305,6 +308,7 @@ def test_marks_that_cannot_be_read_are_an_error(marks: str, line: int) -> None:
         parse_marks(ast.parse(SPEC.replace(MARKS, marks)))
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("requests")
 def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     spec = SPEC.replace("len(self.on) <= 0", "len(self.on) <= 3 or self.on == set()")
@@ -314,6 +318,7 @@ def test_a_variant_gets_no_vacuity_warning(tmp_path: Path, monkeypatch: pytest.M
     assert recorder.passed == ["room.py::Bright[Lamp=3]"]
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("requests")
 def test_a_dead_store_fails_no_test(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     spec = SPEC.replace("<= 0", "<= 1").replace("= set()", "= set()\n        unused = 1")
@@ -343,6 +348,7 @@ class Fuse(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_vacuous_liveness_is_a_warning_even_where_warnings_are_errors(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, requests: list[CheckRequest]
 ) -> None:

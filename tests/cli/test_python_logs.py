@@ -158,7 +158,7 @@ def test_pairs_that_may_be_part_of_a_value_are_reported(output_of, value, is_not
         assert ("quote the value" in " ".join(output.split())) == is_noted
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("text", ["[]", "INFO-", " ", '\\"'])
 def test_a_long_line_is_read(text):
     text *= 100_000
@@ -193,6 +193,7 @@ def test_a_function_maps_its_event_in_any_case(output_of):
     output_of("conform jobs.py logs --map rules.py", 12)
 
 
+@pytest.mark.thorough
 def test_a_cell_may_be_long_and_a_name_padded(output_of):
     limit = csv.field_size_limit()
     table("shop", ("event", "message"), ("broadcast", "a"), ("broadcast", "b" * 2 * limit))
@@ -260,6 +261,7 @@ def test_the_process_of_an_event_is_its_declared_actor(output_of):
     output_of("conform jobs.py logs --process-key w", 0)
 
 
+@pytest.mark.thorough
 def test_a_step_belongs_to_its_own_process(output_of):
     body = "\n    @process\n    def {}(self):\n        yield '{}'\n        self.busy = set()\n"
     spec = SPEC.replace("init, ", "init, process, ")

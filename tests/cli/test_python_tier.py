@@ -114,7 +114,7 @@ def test_a_spec_and_its_variants_get_one_note(mc: Mc) -> None:
     assert "unreached clauses, unused parameters, vacuous liveness" in done.out
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "command", ["check", "check --json", "simulate --runs 1", "sweep -p Node=1..2"]
 )
@@ -127,6 +127,7 @@ def test_the_note_precedes_the_first_step(command: str, mc: Mc) -> None:
     assert err.index(PLACE) < (err.rindex if "sweep" in command else err.index)("a step")
 
 
+@pytest.mark.thorough
 def test_a_report_file_has_the_note(mc: Mc) -> None:
     mc("check bank.py --report text -o report.txt")
     assert PLACE in Path("report.txt").read_text(encoding="utf-8")
@@ -159,6 +160,7 @@ class Commit(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_the_note_lists_the_blockers_of_every_action_and_claim_in_the_users_terms(mc: Mc) -> None:
     Path("commit.py").write_text(BLOCKED, encoding="utf-8")
     done = mc("check commit.py")
@@ -189,6 +191,7 @@ def test_no_message_or_help_names_a_temporary(use: str, mc: Mc) -> None:
     assert not re.search(r"x_\d|`value", err)
 
 
+@pytest.mark.thorough
 def test_a_helper_that_is_inlined_twice_gives_one_reason(mc: Mc) -> None:
     spec = """\
 from modelcheck import Spec, action
@@ -209,6 +212,7 @@ class Cells(Spec):
     assert {reasons.count(reason) for reason in reasons} == {1}
 
 
+@pytest.mark.thorough
 def test_a_violation_quotes_the_claim_and_its_fields(mc: Mc) -> None:
     done = mc("check bank.py::Generous")
     assert done.code == 12
@@ -216,7 +220,7 @@ def test_a_violation_quotes_the_claim_and_its_fields(mc: Mc) -> None:
     assert "self.loans    {Node1: 0.75, Node2: 0.75}" in done.out
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", ["html", "junit", "sarif"])
 def test_a_report_has_the_note(form: str, mc: Mc) -> None:
     done = mc(f"check bank.py::Lazy --report {form}")
@@ -244,7 +248,7 @@ def test_other_searches_find_the_violation(command: str, mc: Mc) -> None:
     assert (done.code, (done.out + done.err).count(PLACE)) == (12, 1)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "command", ["check --engine native", "prove", "bmc", "export", "dump", "mutate", "doc"]
 )

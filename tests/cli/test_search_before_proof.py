@@ -89,7 +89,7 @@ def prove(tmp_path, capsys):
     return run_prover
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("find", [(), ("--find",)])
 @pytest.mark.parametrize("spec", ["Count", "Count --for-all N", "Marks --for-all Node"])
 def test_no_method_runs_if_the_search_refutes_every_selected_claim(prove, monkeypatch, spec, find):
@@ -97,6 +97,7 @@ def test_no_method_runs_if_the_search_refutes_every_selected_claim(prove, monkey
     assert prove(*spec.split(), *find, *FALSE_CLAIM) == {"below_five": "violated"}
 
 
+@pytest.mark.thorough
 def test_a_refuted_claim_keeps_its_place_and_gets_no_induction(prove, monkeypatch):
     tried, original = [], fixed_size.prove_by_induction
 
@@ -113,13 +114,14 @@ def test_a_refuted_claim_keeps_its_place_and_gets_no_induction(prove, monkeypatc
     assert "below_five" not in tried
 
 
+@pytest.mark.thorough
 def test_a_refuted_claim_gets_no_induction_for_every_size(prove, monkeypatch):
     monkeypatch.delattr(InductionProver, "_solve_claim")
     verdicts = {"below_five": "violated", "evaluation": "holds"}
     assert prove("Marks", "--for-all", "Node") == verdicts
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "spec", ["Count", "WithLemma", "Count --find", "Marks --find", "Marks --for-all Node"]
 )
@@ -135,12 +137,14 @@ def test_the_declared_size_is_searched_once(prove, monkeypatch, spec):
     assert len(searches) == 1
 
 
+@pytest.mark.thorough
 def test_a_declared_size_that_breaks_an_assumption_refutes_nothing(prove):
     options = ("--for-all", "N", "--property", "below_limit")
     text = SPEC.replace("[int] = 2", "[int] = 1")
     assert prove("Count", *options, text=text) == {"below_limit": "holds"}
 
 
+@pytest.mark.thorough
 def test_a_search_within_the_constraints_neither_refutes_nor_proves_a_claim_beyond_them(prove):
     assert prove("Constrained", *FALSE_CLAIM) == {"below_five": "inconclusive"}
 

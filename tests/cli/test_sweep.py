@@ -194,6 +194,7 @@ def test_rejected_cells_are_listed_and_the_rest_are_checked(
     assert "Tight as far as cells are decided" in captured.out
 
 
+@pytest.mark.thorough
 def test_an_unknown_parameter_is_reported_once(
     poll: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

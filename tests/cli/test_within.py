@@ -135,6 +135,7 @@ def test_holds_within_succeeds_only_if_the_constraint_is_declared(
         assert result["outside"] == 1
 
 
+@pytest.mark.thorough
 def test_the_text_report_never_shortens_holds_within_to_holds(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

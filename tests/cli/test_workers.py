@@ -48,7 +48,7 @@ def test_a_search_has_the_workers_it_is_given_or_at_most_eight(
     assert not capsys.readouterr().err
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "check --hunt", "mutate"])
 def test_an_absurd_count_gets_a_note_and_the_verdict(command, clock, monkeypatch, capsys):
     monkeypatch.setattr(options, "usable_cpus", lambda: 2)
@@ -63,7 +63,7 @@ def test_independent_jobs_get_a_process_for_each_cpu_within_memory(free, process
     assert options.default_workers() == processes
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("workers", "free", "threads"), [(None, 64 * GIB, 48), (3, 64 * GIB, 3), (32, GIB // 4, 3)]
 )

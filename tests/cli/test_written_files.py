@@ -59,13 +59,14 @@ def test_a_rewritten_file_keeps_its_mode_its_line_endings_and_links_to_it(call, 
     assert Path(name).is_symlink()
 
 
+@pytest.mark.thorough
 @posix_only
 def test_a_new_file_has_the_default_mode() -> None:
     assert run_mc("doc room.py -o room.md") == 0
     assert Path("room.md").stat().st_mode == Path("room.py").stat().st_mode
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("bom", "encoding", "newline"),
     [
@@ -87,6 +88,7 @@ def test_a_manifest_keeps_its_encoding_and_its_line_endings(bom, encoding, newli
     assert Path("modelcheck.toml").read_bytes() == saved("[folder]\nleastRuns = 2\n")
 
 
+@pytest.mark.thorough
 def test_a_report_is_utf_8_whatever_it_replaces() -> None:
     Path("run.json").write_text("saved by PowerShell", encoding="utf-16")
     assert run_mc("check room.py --report json -o run.json") == 0
@@ -137,7 +139,7 @@ def test_pages_of_a_released_version_are_replaced(capsys) -> None:
     assert run_mc("gate . --workers 1") == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("call", "name", "released", "handwritten"),
     [
@@ -208,6 +210,7 @@ class ROOM(Room):
 """
 
 
+@pytest.mark.thorough
 def test_a_spec_named_like_its_abstract_spec_is_not_exported_over_it(capsys) -> None:
     Path("inner.py").write_text(REFINING, encoding="utf-8")
     assert run_mc("export inner.py -o tla") == 2

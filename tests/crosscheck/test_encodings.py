@@ -152,17 +152,19 @@ def test_a_right_encoding_agrees(tmp_path: Path, text: str, for_all: tuple[str, 
     assert summary(outcome).steps >= 20
 
 
+@pytest.mark.thorough
 def test_a_claim_does_not_see_what_a_disabled_call_has_changed(tmp_path: Path) -> None:
     text = IDLE.replace("self.rings in (0, 3)", "self.count <= 3")
     assert prove(tmp_path, text).exit_code == ExitCode.HOLDS
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", [("prove",), ("check", "--engine", "python")])
 def test_a_parameter_stays_within_its_only_bound(tmp_path: Path, command: tuple[str, ...]) -> None:
     assert run([*command, write_spec(tmp_path, NATURAL)]) == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("union", ["", " | None"])
 def test_a_parameter_stays_within_its_only_bound_on_the_python_tier(
     tmp_path: Path, union: str
@@ -265,6 +267,7 @@ def test_a_type_invariant_that_excludes_a_reachable_state_is_found(
     assert (found.checker, found.state) == ("no such state", ("count = 2",))
 
 
+@pytest.mark.thorough
 def test_a_step_that_z3_cannot_decide_is_not_counted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -284,7 +287,7 @@ def test_a_counterexample_in_another_model_is_replayed_there(
     assert (outcome.exit_code, outcome.result.stopped) == (20, Reason.CROSS_CHECK)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["prove", "bmc"])
 def test_the_option_sets_the_steps_that_the_reports_count(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], command: str
@@ -314,6 +317,7 @@ class Bank(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_a_walk_does_not_list_a_huge_range(tmp_path: Path) -> None:
     outcome = prove(tmp_path, BANK)
     assert outcome.exit_code == ExitCode.HOLDS

@@ -88,7 +88,7 @@ def assert_agrees(outcome):
     assert outcome.result.cross_check.steps >= 20
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @TIERS
 def test_another_successor_is_inconclusive_with_the_steps_and_both_values(run, tier):
     outcome = run(tier + counter("self.n += 2 if DIFFERS and self.n == 1 else 1"))
@@ -114,6 +114,7 @@ def test_an_exception_of_the_live_instance_is_the_result(run):
     assert (outcome.exit_code, violations(outcome)) == (75, {"evaluation": 1})
 
 
+@pytest.mark.thorough
 def test_a_step_that_only_one_side_has_is_inconclusive(run):
     lost = run(counter(guard="self.n < (2 if DIFFERS else 1)"))
     assert disagreement(lost)[2:] == ("no such step", "enabled")
@@ -163,12 +164,14 @@ def test_a_witness_that_cpython_does_not_take_is_withdrawn(run):
     assert outcome.result.covers[0].witness is None
 
 
+@pytest.mark.thorough
 def test_old_is_the_instance_one_step_earlier(run):
     claim = "@step_invariant\ndef rises(self):\n    return self.n == old(self).n + {}\n"
     assert_agrees(run(counter() + claim.format(1)))
     assert violations(run(counter() + claim.format("(0 if DIFFERS else 1)"))) == {"rises": 1}
 
 
+@pytest.mark.thorough
 def test_unselected_claims_and_excluded_states_are_left_alone(run):
     wrong = counter(claim="self.n < 3 or not DIFFERS")
     assert_agrees(run(wrong, properties=("deadlock",)))
@@ -212,7 +215,7 @@ def refill(self):
     assert_agrees(run(tier + body))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", [Engine.PYTHON, Engine.NATIVE])
 def test_monotonic_values_agree_up_to_a_shift(run, engine):
     body = """

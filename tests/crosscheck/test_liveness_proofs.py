@@ -127,6 +127,7 @@ def test_an_overlooked_withdrawal_of_the_premise_is_found(
         gate_proves()
 
 
+@pytest.mark.thorough
 def test_contradictory_side_axioms_are_an_internal_error(
     monkeypatch: pytest.MonkeyPatch, write_spec
 ) -> None:

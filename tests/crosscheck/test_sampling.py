@@ -148,7 +148,7 @@ def grid_transitions(n):
     return 1 + 2 * n * (n + 1)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", ["--engine python", "--engine native", "--store store"])
 def test_every_transition_of_a_small_model_is_taken(mc_check, options):
     code, summary = mc_check(GRID, options)
@@ -170,7 +170,7 @@ def test_a_step_that_mutates_before_its_guard_does_not_shorten_the_tour():
     assert "all 73 transitions" in " ".join(result.report().split())
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("noise", [1, 30], ids=["small", "large"])
 def test_a_difference_behind_twelve_missed_heartbeats_is_found(mc_check, noise):
     code, summary = mc_check(HEARTBEATS, f"-p NOISE={noise} --engine python")
@@ -185,6 +185,7 @@ def test_a_rare_action_is_reached_even_if_it_leads_to_no_deep_state(mc_check):
     assert (code, summary["disagreement"]["subject"]) == (20, "alarms")
 
 
+@pytest.mark.thorough
 def test_the_deepest_state_of_a_large_model_is_compared(mc_check):
     source = GRID.replace("self.y += 1", "self.y += 1 + (DIFFERS and self.x + self.y == 2 * N - 1)")
     source = source.replace(
@@ -299,7 +300,7 @@ def test_the_opposite_liveness_verdict_is_contradicted(mc_check, monkeypatch, cl
     assert summary["disagreement"]["subject"] == claim
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("option", "code"), [("", 0), ("--cross-check all", 20)])
 def test_liveness_of_a_large_model_is_decided_again_on_request(mc_check, option, code):
     source = GRID.replace('fair="weak"', 'fair=None if DIFFERS else "weak"', 1) + (

@@ -161,6 +161,7 @@ def is_compiled(text):
     return select_tier(file, "Example").module.has_bodies
 
 
+@pytest.mark.thorough_except("a list built from one")
 @pytest.mark.parametrize("limit", LIMITS, ids=lambda limit: limit[0])
 def test_code_compiles_up_to_a_stated_limit_and_not_beyond(limit):
     words, *code = limit

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Binding, State, Step
 
 pytestmark = [
-    pytest.mark.thorough,
+    pytest.mark.thorough_except("test_a_normalised_action_has_the_outcomes_of_its_body"),
     pytest.mark.no_cover,  # coverage nearly doubles the time
 ]
 

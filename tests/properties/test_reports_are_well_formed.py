@@ -83,6 +83,7 @@ def test_trace_formats_are_well_formed(name: str, message: str) -> None:
         assert re.fullmatch(r"(?:[\w .,()=+/'-]|#\d+;)+", row, re.ASCII)
 
 
+@pytest.mark.thorough
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)
@@ -97,6 +98,7 @@ def test_an_annotation_is_one_command(name: str, message: str) -> None:
     assert unescaped == f"there is no result: {escape_controls(message)}; run it again"
 
 
+@pytest.mark.thorough
 @settings(deadline=None)
 @given(ANY, ANY)
 @example(NASTY, NASTY)

@@ -120,6 +120,7 @@ def test_an_unbounded_join_has_the_values_of_both(one, other):
     assert type_contains(unbounded_join(other, type_), value)
 
 
+@pytest.mark.thorough
 @given(types, types)
 def test_both_types_are_assignable_to_their_assignable_join(one, other):
     joined = assignable_join(one, other)

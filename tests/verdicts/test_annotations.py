@@ -100,7 +100,7 @@ VIOLATIONS = {  # the top of the file, the fields, the step and the error
 }
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("count-compiled")
 @TIERS
 @pytest.mark.parametrize("name", VIOLATIONS)
 def test_a_value_out_of_bounds_is_named(name: str, tier: str, capsys, write_spec) -> None:
@@ -121,7 +121,7 @@ GENERIC_BASES = """
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @TIERS
 @pytest.mark.parametrize(
     ("decorator", "base", "valid", "invalid"),
@@ -187,7 +187,7 @@ def test_the_cross_check_accepts_a_name_of_both_module_and_class(
     assert exit_code("check") == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @TIERS
 @pytest.mark.parametrize(("own", "n", "code"), [("int", 1, 0), ("Small", 1, 0), ("Small", 4, 75)])
 def test_a_record_may_override_an_annotation(
@@ -263,6 +263,7 @@ def test_an_action_without_valid_arguments_is_disabled(tier: str, write_spec) ->
     assert exit_code("check") == 11
 
 
+@pytest.mark.thorough
 @TIERS
 def test_a_mapping_must_keep_the_bounds_of_the_abstract_spec(tier: str, capsys, write_spec) -> None:
     top = "class A(Spec):\n    y: Even = 0\n    @action\n    def go(self): self.y = 2"
@@ -328,7 +329,7 @@ def test_the_cross_check_notices_a_bound_that_the_engines_ignore(
     assert "out of bounds" in "".join(capsys.readouterr())
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("value", "code"), [(2, 0), (1, 75)])
 def test_a_store_with_unchecked_states_is_searched_again(value: int, code: int, write_spec) -> None:
     write_spec("x: Even = 0", step(f"self.x = {value}"))
@@ -379,7 +380,7 @@ def test_a_proof_does_not_assume_a_checked_bound(options: str, write_spec) -> No
     assert exit_code(f"prove {options} --property true") == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("N-members0", "N,Node-members4")
 @pytest.mark.parametrize(
     "members",
     [
@@ -440,6 +441,7 @@ def test_the_violation_of_a_set_argument_is_the_same_in_any_order() -> None:
         assert "x is 0" in str(values.bound_violation({*members}))
 
 
+@pytest.mark.thorough
 def test_a_process_from_another_folder_keeps_its_bounds(capsys, monkeypatch, tmp_path) -> None:
     def write(folder: str, name: str, header: str, start: str, then: str) -> None:
         (tmp_path / folder).mkdir()

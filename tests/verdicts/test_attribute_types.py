@@ -135,7 +135,7 @@ def obstacles(text: str):
     return raised.value.diagnostics
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", COMPILED)
 def test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier(form):
     assert_agrees(spec_text(*COMPILED[form]))
@@ -156,12 +156,13 @@ def test_a_string_that_keeps_growing_falls_back_to_the_python_tier(tmp_path, cap
     assert (report["verdict"], report["engine"]) == ("violated", "python")
 
 
+@pytest.mark.thorough
 def test_a_record_may_be_read_before_the_statement_that_gives_its_type():
     body = "self.n = sum(m.number for m in self.x); self.x.append(Message('a', k))"
     assert_agrees(spec_text("self.x = []", body))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("declaration", ["self.x = []", "self.x: list = []"])
 def test_an_unknown_element_type_has_one_note_whose_rewrite_compiles(declaration):
     body = "for m in self.x: last = m; self.n = last.number"
@@ -172,6 +173,7 @@ def test_an_unknown_element_type_has_one_note_whose_rewrite_compiles(declaration
     assert_agrees(spec_text(f"{annotated} = []", body))
 
 
+@pytest.mark.thorough
 def test_an_attribute_may_get_its_second_class_in_a_loop_whose_range_reads_it():
     body = (
         "self.x = Message('a', k) if k else self.x\n"

@@ -152,7 +152,7 @@ def test_no_claim_rests_on_an_evaluation_that_has_failed(prove, options, write_s
     assert prove(*options, selection=())[0] == "inconclusive"
 
 
-@pytest.mark.thorough
+@pytest.mark.mostly_thorough
 @pytest.mark.usefixtures("without_inference")
 @pytest.mark.parametrize("options", [("--find",), ("--find", *SORT), ("--for-all", "N")])
 def test_no_other_method_assumes_a_bound(prove, options, write_spec):

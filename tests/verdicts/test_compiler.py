@@ -386,7 +386,7 @@ class TestGhosts:
         assert outcome(check(ghost_spec(body, tier), *PYTHON_ENGINE)) == "holds"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("del self.past[0]-True")
 @pytest.mark.parametrize(
     ("statement", "is_warned"),
     [
@@ -410,6 +410,7 @@ def test_a_ghost_that_may_decide_whether_a_handler_runs_gets_a_warning(
     assert ("warning[MC192]" in capsys.readouterr().err) == is_warned
 
 
+@pytest.mark.thorough
 def test_a_ghost_of_a_component_in_a_list_may_be_assigned(check: Check) -> None:
     text = ghost_spec("self.parts[0].calls = self.g", ";; self.parts = [Part()]")
     assert outcome(check(text)) == "holds"

@@ -93,7 +93,7 @@ def test_a_bound_is_symbolic_wherever_it_is_declared(write_spec, monkeypatch, to
     assert outcome(write_spec(members, top=top, body=f"self.{place} = 16")) == ONLY_CLAIM
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("top", "members"),
     [
@@ -148,7 +148,7 @@ def test_other_sizes_expose_a_bound_that_the_analysis_has_missed(write_spec, mon
 LOAD = "load: dict[int, int] = {s: 0 for s in range(17)}"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("annotation", "guard", "expected"),
     [
@@ -182,7 +182,7 @@ class Rollout(Component):
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("default", "number", "expected"),
     [

@@ -44,13 +44,14 @@ def check(tmp_path, capsys):
     return report
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("parts", [{}, {"decorator": ""}, {"inherited": "voted = {7}"}])
 def test_init_runs_after_the_factory(check, parts):
     report = check(**parts)
     assert (report["verdict"], report["distinct"]) == ("holds", 4)
 
 
+@pytest.mark.thorough
 def test_without_init_only_the_constructor_calls_the_factory(check):
     report = check(init="@action", factory=CHOOSING)
     assert (report["verdict"], report["distinct"]) == ("holds", 6)  # 3 sets, 2 leaders

@@ -81,7 +81,7 @@ def test_a_method_that_is_looked_up_by_name_is_used(run_on_spec, name):
     assert (code, diagnostics(output)) == (0, [])
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "mixins",
     [
@@ -97,6 +97,7 @@ def test_a_claim_that_an_unrelated_base_hides_gets_a_warning(run_on_spec, mixins
     assert "`Safety.small` is ignored: `Goals.small` hides it" in output
 
 
+@pytest.mark.thorough
 def test_a_hidden_claim_of_a_component_gets_a_warning(run_on_spec):
     part = "class Part(Goals, Safety, Component):\n    n: int\n    def __init__(self): self.n = 1\n"
     code, output = run_on_spec(f"{MIXINS}{part}{PLAIN}    part: Part = Part()\n")
@@ -144,7 +145,7 @@ def install(tmp_path_factory, monkeypatch):
     sys.modules.pop("vendor", None)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_the_claims_of_an_installed_mixin_get_a_warning(run_on_spec, install):
     install(MIXINS)
     code, output = run_on_spec("from vendor import Safety" + COUNTER.format(bases="Safety, Spec"))
@@ -157,7 +158,7 @@ def test_a_base_in_an_editable_package_is_checked(run_on_spec, install):
     assert "violated small" in run_on_spec(text)[1]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_an_imported_helper_cancels_a_process_without_a_comment_that_says_so(run_on_spec):
     helper = "from modelcheck import Cancelled\ndef give_up() -> None: raise Cancelled\n"
     Path("helpers.py").write_text(helper, encoding="utf-8")

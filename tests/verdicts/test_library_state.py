@@ -223,7 +223,7 @@ CYCLE: Final = "self.y = []; self.y.append(self.y)"
 """Makes the state an object graph."""
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("src-memo[n]-holds-", "src-calls-MC402-", "site-packages-calls-MC402-")
 @pytest.mark.parametrize("graph", ["", CYCLE])
 @pytest.mark.parametrize(("result", "outcome"), [("memo[n]", "holds"), ("calls", "MC402")])
 def test_statistics_may_be_written_but_not_read(

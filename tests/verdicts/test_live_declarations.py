@@ -230,6 +230,7 @@ class V(W): pass
     assert 'write `"W.CAP"`' in check(text, "::V")
 
 
+@pytest.mark.thorough
 def test_fairness_in_a_subclass_leaves_the_base_unfair(check):
     text = """
 class B(Counter):
@@ -458,6 +459,7 @@ class S(Counter):
     assert "exit 0" in check(text)
 
 
+@pytest.mark.thorough
 def test_a_qualified_parameter_replaces_the_constant_of_a_parent_variant(check):
     text = """
 class B(Counter):

@@ -142,7 +142,6 @@ def assert_agrees_with_cpython(source: str, actions: int, length: int) -> None:
             assert system.instances.to_values(state)[seen] == repr(plain["use"](world, action))
 
 
-@pytest.mark.thorough
 def test_what_objects_commonly_hold_behaves_as_in_cpython() -> None:
     making = "".join(f"    world.append(o := Box()); {make}\n" for make, _ in HOLDINGS)
     uses = "".join(f"    o = world[{n}]; yield {use}\n" for n, (_, use) in enumerate(HOLDINGS))
@@ -212,6 +211,7 @@ def test_generated_graphs_behave_as_in_cpython(seed: int) -> None:
     assert_agrees_with_cpython(GRAPH_CODE + source, 3, 3)
 
 
+@pytest.mark.thorough
 def test_isomorphic_graphs_are_one_state() -> None:
     result, _ = check(spec_with("self.s = {Box(), Box(), Box()}", "oneof(self.s).n ^= 1"))
     assert result.statistics.distinct == 4

@@ -93,7 +93,7 @@ ARGUMENT = {"top": COUNT, "parameters": ", k: Count", "body": "self.x = k"}
 STORED = {"top": RECORD, "members": "tickets: set[Ticket] = set()"}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("parts", "expected"),
     [
@@ -154,6 +154,7 @@ def test_a_local_of_a_process_keeps_no_bound(write_spec, local, number):
     assert proved(write_spec(members, top=RECORD, claim="self.x <= 50")) == ONLY_EVALUATION
 
 
+@pytest.mark.thorough
 def test_a_product_of_sizes_may_be_a_bound(write_spec):
     members = "count: Annotated[int, Interval(ge=0, le=SQUARE)] = 0"
     path = write_spec(members, top="SQUARE = len(P) * len(P)", claim="SQUARE != 2500")
@@ -283,7 +284,7 @@ def test_a_violation_at_another_size_names_the_constants(write_spec, capsys):
 # --- A `require` in `@init`
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("start", "expected"),
     [

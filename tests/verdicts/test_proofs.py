@@ -190,7 +190,6 @@ def test_every_tabulated_operation_keeps_such_a_step(outcome_of, edit, changes):
     assert (code, verdicts["never_late"]) == (12, "violated")
 
 
-@pytest.mark.thorough
 def test_inferred_lemmas_do_not_prove_a_claim_that_a_missing_entry_hides(outcome_of):
     code, verdicts = outcome_of("prove", case("table_within_a_step"), *LATE, "--find")
     assert (code, verdicts["never_late"]) == (12, "violated")
@@ -387,13 +386,12 @@ def test_no_method_proves_evaluation_despite_a_hidden_error(outcome_of, shares, 
     assert outcome_of("prove", shares("any"), *options)[1]["evaluation"] == "inconclusive"
 
 
-@pytest.mark.thorough
 def test_a_proof_for_all_sizes_evaluates_every_element_of_a_search(outcome_of, tmp_path):
     (path := tmp_path / "spec.py").write_text(HIDDEN_AT_TWO, "utf-8")
     assert outcome_of("prove", path, *FOR_SORT) == (20, {"evaluation": "inconclusive"})
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("assert and require", "empty choice")
 @pytest.mark.parametrize("form", SEARCHES)
 def test_bmc_finds_a_hidden_error_within_its_depth(outcome_of, shares, form):
     path = shares(form, ("1_000_000", "1"))
@@ -426,6 +424,7 @@ def test_a_claim_is_not_proved_without_the_steps_that_only_another_order_takes(o
     assert outcome_of("prove", path)[1]["first_is_kept"] == "inconclusive"
 
 
+@pytest.mark.thorough
 def test_a_search_may_stop_early_in_a_list_within_a_dict(outcome_of, shares):
     inner = "1 // each == 1 for each in self.weights.values()"
     path = shares("any", (inner, "1 // x == 1 for k in self.weights for x in [1, 0]"))
@@ -441,7 +440,6 @@ def test_an_exhaustive_search_stands_in_for_the_proof_about_a_search(outcome_of,
 AS_LEMMA = "@invariant", "@invariant(lemma=True)"
 
 
-@pytest.mark.thorough
 def test_a_small_spec_with_lemmas_needs_no_proof_about_a_search(outcome_of, shares, monkeypatch):
     monkeypatch.delattr(IterationOrder, "_searches_hide_nothing")
     path = shares("any", AS_LEMMA, ("1_000_000", "2"), ("self.ticks == N", "self.ticks == -9"))
@@ -516,7 +514,6 @@ def test_the_error_of_another_claim_does_not_void_the_proof_of_a_search(outcome_
     assert outcome_of("prove", path, "--property", "is_safe") == (0, {"is_safe": "holds"})
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize("method", [(), pytest.param(("--find",), marks=pytest.mark.thorough)])
 def test_a_certificate_that_omits_a_proved_claim_says_so(shares, tmp_path, capsys, method):
     claim = "    @invariant\n    def ticking(self) -> bool:\n        return self.ticks >= 0\n"

@@ -231,7 +231,7 @@ def test_a_limit_during_advice_withdraws_no_verdict(machine, engine, limit):
             assert report["cross_check"]["steps"]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @ENGINES
 @pytest.mark.parametrize("phase", ["replaying the covers", "liveness of returns", "cross-check"])
 def test_nothing_passes_before_its_evidence_is_complete(machine, engine, phase):
@@ -259,7 +259,7 @@ def test_a_violation_that_is_not_replayed_is_still_named(machine, engine, limit,
     assert (report["exit_code"], report["properties"][0]["unconfirmed_depth"]) == (20, depth)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("text", "junit")
 @pytest.mark.parametrize("form", ["text", "html", "junit", "sarif", "github"])
 def test_each_report_names_an_unconfirmed_violation(machine, form):
     options = (*BROKEN, "--engine", "python", "--report", form, "-o", "-")
@@ -268,7 +268,9 @@ def test_each_report_names_an_unconfirmed_violation(machine, form):
     assert "the safety claims hold" not in text
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except(
+    "options0-replaying the counterexample to low-interrupted", "options1-0-time"
+)
 @pytest.mark.parametrize("limit", ["time", "interrupted"])
 @pytest.mark.parametrize(
     ("options", "phase"), [(["--hunt"], REPLAY + "low"), (["--store", "states"], 0)]
@@ -286,7 +288,7 @@ def test_a_store_names_a_violation_without_a_path_and_then_resumes(machine):
     assert claims(machine.check(*options), "violated") == {"low": claim["unconfirmed_depth"]}
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("native-ResultBuilder-build_result")
 @pytest.mark.parametrize(
     ("engine", "owner", "method"),
     [
@@ -341,6 +343,7 @@ def test_a_store_keeps_its_verdict_without_the_hidden_deadlocks(machine):
     assert cut_short(machine.check(*options)) == {}
 
 
+@pytest.mark.thorough
 @ENGINES
 def test_ctrl_c_in_the_advice_of_an_untimed_check_withdraws_no_verdict(machine, engine):
     Path("spec.py").write_text(SPEC + FAIR_METHOD)
@@ -373,6 +376,7 @@ def test_what_an_accelerator_has_settled_outlasts_the_search_on_the_tier(machine
     assert machine.check("--engine", "native")["exit_code"] == 0
 
 
+@pytest.mark.thorough
 def test_a_slow_check_of_the_fairness_sets_costs_no_violation(machine, monkeypatch):
     def overrun(_):
         raise limits.TimeLimitExceeded
@@ -382,6 +386,7 @@ def test_a_slow_check_of_the_fairness_sets_costs_no_violation(machine, monkeypat
     assert "arrives" in claims(machine.check(*BROKEN, "--engine", "python"), "violated")
 
 
+@pytest.mark.thorough
 def test_the_cross_check_gets_no_search_that_was_abandoned(machine, monkeypatch):
     def give_up(*_):
         message = "no native recovery"

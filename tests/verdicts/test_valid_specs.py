@@ -56,7 +56,7 @@ def notes(text: str):
     return select_tier(load_spec_file(Path("spec.py"), {}, text=PRELUDE + text), "S").reasons
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("key", [0, 1])
 @pytest.mark.parametrize(
     "body",

@@ -51,7 +51,7 @@ NEGATIVE = {"+= 1": "-= 3", "<= 300": ">= -5"}
 LARGE = {"+= 1": "+= 200"}
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("changes4-options4-False", "changes14-options14-False")
 @pytest.mark.parametrize(
     ("changes", "options", "is_proved"),
     [
@@ -113,7 +113,11 @@ def deliver(self, process: Node, message: int) -> None:
         super().deliver(process, message)"""
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except(
+    "member0-the override `Tagged.is_common_message`",
+    "member3-the field `delivery_pairs` exists",
+    "member5-as a list or as a relation",
+)
 @pytest.mark.parametrize(
     ("member", "why"),
     [
@@ -135,7 +139,7 @@ def test_a_subclass_that_distinguishes_the_forms_keeps_the_list(member, why, edi
     assert diagnostic.span.path == path
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("member", [DELIVER.format("True"), HAS_FIELD.format("name != 'own' and")])
 def test_a_subclass_with_a_harmless_override_has_a_relational_form(member, edit):
     spec = prepare_single_spec(edit(HISTORY, {OVERRIDE: member}), ())

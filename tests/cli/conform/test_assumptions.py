@@ -72,6 +72,7 @@ def conform(tmp_path, monkeypatch, capsys):
     return call
 
 
+@pytest.mark.thorough
 def test_a_log_that_needs_unnamed_elements_conforms_at_the_size_of_the_spec(conform) -> None:
     report = conform([JOIN_A, JOIN])
     assert (report["verdict"], report["sizes"]) == ("conforms", {"Node": 3})

@@ -157,6 +157,7 @@ def test_files_are_processes_of_one_log_unless_each_is_asked_for(mc_conform) -> 
     assert text.endswith("\n\n2 logs: 1 conforms, 1 differs\n")
 
 
+@pytest.mark.thorough
 def test_times_order_events_only_with_a_skew_that_separates_them(mc_conform) -> None:
     logs = (
         events("release x", time="2026-01-01T00:00:00.000Z"),
@@ -341,6 +342,7 @@ def in_process(monkeypatch) -> None:
     monkeypatch.setattr(conform_module, "run_in_child", handle_request)
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("in_process")
 def test_text_from_a_log_stays_text_in_every_format() -> None:
     log = events(f"{HOSTILE} x", f"release {HOSTILE}", **{HOSTILE: 1})

@@ -192,6 +192,7 @@ def test_a_cut_map_does_not_swallow_the_next_operations(output_of):
     assert "a.edn:5:1" in output_of("conform register.py a.edn", 2)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("bad", [f"{{:process 0, :ty\n{GOOD}", history(("swap", "1", "1", "ok"))])
 def test_a_bad_history_does_not_stop_the_batch(output_of, bad):
     for name, text in {"a": bad, "b": GOOD, "c": STALE}.items():

@@ -290,6 +290,7 @@ def test_ctrl_c_while_a_worker_starts_raises_nothing_in_a_thread(tmp_path, monke
         assert stopping.endpoints()["view"]({})["error"] == "The server is shutting down."
 
 
+@pytest.mark.thorough
 def test_the_browser_gets_the_printed_url_unless_it_is_declined(monkeypatch, capsys) -> None:
     @contextmanager
     def fake_serving(*_: object) -> Iterator[str]:

@@ -100,6 +100,7 @@ def test_a_malformed_call_is_rejected(name: str, body: dict[str, object], messag
     assert str(raised.value) == message
 
 
+@pytest.mark.thorough
 def test_a_view_keeps_the_possible_prefix_and_says_why(session: Session) -> None:
     view = ask(session, "view", trace=[*UP, "fall()", "up()"])
     assert view["trace"] == UP
@@ -304,6 +305,7 @@ def test_the_diagram_shows_the_end_of_a_deeply_nested_action_name() -> None:
     assert ">…links.<wbr>receive<" in diagram
 
 
+@pytest.mark.thorough
 def test_a_worker_answers_whatever_is_raised(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr("modelcheck.explorer.server.session.tune_runtime", lambda: None)
     path = tmp_path / "raises.py"

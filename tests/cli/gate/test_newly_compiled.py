@@ -117,6 +117,7 @@ def test_a_short_manifest_passes_with_a_note_if_its_spec_is_newly_compiled(text,
     assert "nothing exercises `even_if_large`" in " ".join("".join(capsys.readouterr()).split())
 
 
+@pytest.mark.thorough
 def test_a_short_manifest_fails_if_its_spec_was_always_compiled(tmp_path):
     assert gate(tmp_path, COMPILED, SHORT) == 14
 

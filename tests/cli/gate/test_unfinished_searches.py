@@ -79,6 +79,7 @@ def test_an_infinite_failing_spec_is_recorded_by_its_violations(capsys) -> None:
     assert written(BILLING) == partial
 
 
+@pytest.mark.thorough
 def test_a_violation_that_is_gone_from_an_infinite_class_fails_the_gate(capsys) -> None:
     Path("room.toml").write_text(PARTIAL, encoding="utf-8")
     weakened = BILLING.replace("<= 1", ">= 0").replace("< 30", ">= 0")

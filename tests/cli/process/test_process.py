@@ -64,6 +64,7 @@ def test_ctrl_c_during_class_creation_is_not_an_internal_error(
     assert capsys.readouterr().err == "interrupted: nothing was established\n"
 
 
+@pytest.mark.thorough
 def test_ctrl_c_during_start_up_imports_is_reported_as_an_interrupt() -> None:
     script = (
         "import sys, modelcheck.cli.main as mc\n"
@@ -310,6 +311,7 @@ class AtOnce(Counts):
 """
 
 
+@pytest.mark.thorough
 def test_the_debugger_opens_in_a_claim_that_raises(tmp_path: Path) -> None:
     spec = tmp_path / "counts.py"
     spec.write_text(f"from __future__ import annotations\n{RAISING}")
@@ -379,7 +381,7 @@ def test_dump_encodes_the_order_of_deliveries_as_a_proof_does(
     assert "history.delivery_pairs" in capsys.readouterr().out
 
 
-@pytest.mark.thorough
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("stage", ["typed", "normal"])
 def test_dump_prints_a_stage(
     stage: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
@@ -389,6 +391,7 @@ def test_dump_prints_a_stage(
     assert capsys.readouterr().out.startswith("spec Isis\n")
 
 
+@pytest.mark.thorough
 def test_garbage_collection_is_re_enabled_after_a_command_is_loaded() -> None:
     program = """
 import gc, sys

@@ -132,6 +132,7 @@ def test_an_import_that_cannot_be_interrupted_is_rejected_in_a_folder_too(
     assert "error[MC119]" in capfd.readouterr().err
 
 
+@pytest.mark.thorough
 def test_sys_exit_is_rejected_at_its_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -170,7 +171,7 @@ def test_a_spec_cannot_change_the_process_of_the_next(
     assert run(["check", str(tmp_path)]) == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "first_line", ["", "threading.Timer(60, int).start()"], ids=["fork", "spawn"]
 )

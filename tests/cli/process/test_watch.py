@@ -154,6 +154,7 @@ def test_a_save_cancels_the_search_and_ctrl_c_leaves_no_process(session: Session
     assert not any(each.is_running() for each in processes)
 
 
+@pytest.mark.thorough
 def test_watch_cannot_be_combined_with_a_store(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

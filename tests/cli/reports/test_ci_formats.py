@@ -93,6 +93,7 @@ def check_output(capsys: pytest.CaptureFixture[str], *args: str) -> str:
     return capsys.readouterr().out
 
 
+@pytest.mark.thorough
 def test_sarif_has_the_trace_as_a_code_flow(capsys: pytest.CaptureFixture[str]) -> None:
     log = json.loads(check_output(capsys, "room.py", "--report", "sarif"))
     (result,) = log["runs"][0]["results"]
@@ -116,6 +117,7 @@ def validate_against(schema: dict[str, Any], instance: object) -> None:
     jsonschema.Draft202012Validator(schema).validate(instance)
 
 
+@pytest.mark.thorough
 def test_a_fingerprint_is_stable_when_lines_move(capsys: pytest.CaptureFixture[str]) -> None:
     def fingerprints() -> str:
         log = json.loads(check_output(capsys, "room.py", "--report", "sarif"))
@@ -136,6 +138,7 @@ def test_an_error_without_a_result_is_a_failed_invocation_in_sarif(
     assert output == "the spec has no parameter `Lump`; it has `Lamp`; did you mean `Lamp`?"
 
 
+@pytest.mark.thorough
 def test_github_annotates_the_claim_and_gets_the_diagram_in_the_job_summary(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -164,6 +167,7 @@ def test_junit_has_a_case_for_each_claim(capsys: pytest.CaptureFixture[str]) -> 
     assert "2  Lamp2  switch_on  on: + Lamp2" in (case[0].text or "")
 
 
+@pytest.mark.thorough
 def test_markdown_has_one_line_for_a_spec_that_holds(capsys: pytest.CaptureFixture[str]) -> None:
     Path("room.py").write_text(ROOM.replace("<= 1", "<= 2"), encoding="utf-8")
     assert (
@@ -172,6 +176,7 @@ def test_markdown_has_one_line_for_a_spec_that_holds(capsys: pytest.CaptureFixtu
     )
 
 
+@pytest.mark.thorough
 def test_a_vacuous_claim_is_a_warning(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -201,7 +206,7 @@ class Climb(Spec):
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["summit", "deadlock"])
 @pytest.mark.parametrize("form", ["junit", "sarif", "github", "markdown"])
 def test_an_undecided_check_passes_in_no_format(

@@ -128,6 +128,7 @@ def test_a_guard_that_other_choices_pass_is_not_blamed(output_of: Command, sourc
     assert "k < 3 is false: 7 < 3" in output_of(source, "check")
 
 
+@pytest.mark.thorough
 def test_the_json_and_html_reports_have_the_false_guards(output_of: Command) -> None:
     (deadlock,) = json.loads(output_of(WAITING, "check", "--json"))["properties"]
     assert [(each["action"], each["process"], each["place"]) for each in deadlock["blocked"]] == [
@@ -140,6 +141,7 @@ def test_the_json_and_html_reports_have_the_false_guards(output_of: Command) -> 
     assert '"<b>"' not in page
 
 
+@pytest.mark.thorough
 def test_many_processes_at_one_guard_are_listed_only_on_request(output_of: Command) -> None:
     source = WAITING.replace("set()", "set(Thread)").replace("size=2", "size=13")
     brief = output_of(source, "check")

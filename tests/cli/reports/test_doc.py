@@ -98,6 +98,7 @@ def room(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return write_room_spec(tmp_path, spec=spec).name
 
 
+@pytest.mark.thorough
 def test_a_page_documents_every_part_of_a_spec(
     room: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -105,11 +106,13 @@ def test_a_page_documents_every_part_of_a_spec(
     assert capsys.readouterr().out == PAGE
 
 
+@pytest.mark.thorough
 def test_parameters_change_the_page(room: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["doc", room, "-p", "Lamp=3"]) == 0
     assert "3 symmetric elements" in capsys.readouterr().out
 
 
+@pytest.mark.thorough
 def test_a_variant_with_its_own_parameters_shows_only_the_actions_that_differ(
     room: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -167,6 +170,7 @@ A process stops.
 """
 
 
+@pytest.mark.thorough
 def test_a_page_documents_a_component_and_its_callbacks(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -178,6 +182,7 @@ def test_a_page_documents_a_component_and_its_callbacks(
     assert "| `faults.crashed` | `set[Process]` | Up to `most` processes stop" in page
 
 
+@pytest.mark.thorough
 def test_the_docstring_of_a_component_field_overrides_that_of_the_component(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -188,6 +193,7 @@ def test_the_docstring_of_a_component_field_overrides_that_of_the_component(
     assert "| `faults.crashed` | `set[Process]` | Who is missed." in capsys.readouterr().out
 
 
+@pytest.mark.thorough
 def test_a_folder_of_specs_becomes_a_folder_of_pages(
     room: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -225,6 +231,7 @@ def test_a_folder_of_specs_needs_a_folder_for_the_pages(
     assert "mc doc SPECS -o FOLDER" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 def test_the_page_of_an_invalid_spec_shows_the_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -329,6 +336,7 @@ class Slow(Lock):
 '''
 
 
+@pytest.mark.thorough
 def test_a_page_has_temporal_properties_and_fairness_constraints(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

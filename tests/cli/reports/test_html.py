@@ -49,6 +49,7 @@ def html_report(words: str, code: int = 12) -> str:
     return Path("run.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.thorough
 def test_text_from_a_spec_cannot_add_elements_to_the_page() -> None:
     plain = ElementCollector(html_report("check room.py::Bright"))
     hostile = ElementCollector(html_report("check hostile.py::Bright"))
@@ -116,6 +117,7 @@ def test_a_browser_shows_hostile_markup_as_text(browser_tab: Page) -> None:
     assert VISIBLE in browser_tab.inner_text(".known")
 
 
+@pytest.mark.thorough
 def test_the_keyboard_steps_through_the_trace(browser_tab: Page) -> None:
     html_report("check room.py::Bright")
     browser_tab.goto(Path("run.html").absolute().as_uri())

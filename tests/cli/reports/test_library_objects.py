@@ -77,6 +77,7 @@ def test_show_takes_an_attribute_whose_name_is_computed(check):
     assert "lamps[0].heat: (absent) -> 1" in printed.out
 
 
+@pytest.mark.thorough
 def test_a_lazy_proxy_in_a_class_beside_the_spec_is_not_resolved(check):
     six = "class Lazy:\n def __getattr__(self, name): raise ImportError(name)\n"
     six += "class Moves: winreg = Lazy()\nmoves = Moves()\n"

@@ -85,6 +85,7 @@ def spec(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path("count.py")
 
 
+@pytest.mark.thorough
 def test_a_report_shows_a_docstring_as_written(
     spec: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -176,6 +177,7 @@ def test_a_violation_survives_the_size_limit(
     assert f"{5000 - shown:,} more" in rendered(report)[-1]
 
 
+@pytest.mark.thorough
 def test_a_violation_that_is_over_the_limit_by_itself_is_shortened(
     spec: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

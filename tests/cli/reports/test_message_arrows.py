@@ -107,11 +107,13 @@ def test_a_message_arrives_in_the_lane_of_the_receiver_that_it_names(options: st
     assert "others" not in diagram
 
 
+@pytest.mark.thorough
 def test_the_page_draws_a_loss_only_for_a_fault_step() -> None:
     assert 'class="message lost' not in report(POST, "", "html")
     assert 'class="message lost' in report(POST, "fault=True", "html")
 
 
+@pytest.mark.thorough
 def test_a_fault_step_that_takes_a_message_loses_it() -> None:
     assert "p2-xp0: Msg(False, Node1) (sent in step 2, lost)" in report(POST, "fault=True")
     assert "p0-xp1: link#58; True (sent in step 1, lost)" in report(LINKS, "fault=True")

@@ -216,6 +216,7 @@ def test_a_deadlock_does_not_quote_the_generated_final(output_of: Command) -> No
     assert "receiver[Thread1] at receive(item=7)" in text
 
 
+@pytest.mark.thorough
 def test_a_lasso_explains_the_fairness_of_the_labels_that_it_visits(output_of: Command) -> None:
     text = output_of("check s.py::Spin --needs-fairness")
     assert "at work" in text
@@ -302,6 +303,7 @@ def test_the_explorer_offers_labels_and_explains_only_the_current_ones() -> None
     assert [x.call for x in position.disabled if x.instance] == ["diner[1] at take(fork=1)"]
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("output_of")
 def test_the_executed_lines_of_a_step_are_those_that_the_generator_runs() -> None:
     stepper = load_stepper("s.py::Race")

@@ -54,7 +54,7 @@ def check(tmp_path, monkeypatch, capsys):
     return report
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["native", "python", "tier"])
 def test_the_profile_of_a_small_model_is_exact(check, engine):
     if engine == "tier":
@@ -73,7 +73,7 @@ def test_the_profile_of_a_small_model_is_exact(check, engine):
     assert "326 values, but 32 without its order" in profile["advice"][0]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", ["native", "python"])
 @pytest.mark.parametrize("limit", ["--max-states=300", "--max-depth=4"])
 def test_a_limit_gives_the_complete_levels_and_the_largest_field(check, engine, limit):
@@ -83,6 +83,7 @@ def test_a_limit_gives_the_complete_levels_and_the_largest_field(check, engine, 
     assert "check for a bound: `arrivals`" in text
 
 
+@pytest.mark.thorough
 def test_a_finished_search_has_no_profile_by_default(check):
     assert "distinct values" not in check()
 
@@ -147,7 +148,7 @@ def test_clearing_is_suggested_for_objects_but_not_for_messages():
     assert advice.startswith("`nodes[*]` varies most in `.log`")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("budget", "cause"),
     [("_PROCESSOR_S", "too little time"), ("_EXTRA_BYTES", "too little memory")],

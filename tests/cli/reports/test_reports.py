@@ -72,6 +72,7 @@ def test_a_rejected_input_or_option_is_reported(
     assert set(diagnostic) >= {"path", "column"}
 
 
+@pytest.mark.thorough
 def test_a_folder_has_a_json_object_for_each_spec_including_rejected_ones(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

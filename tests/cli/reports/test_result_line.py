@@ -110,6 +110,7 @@ def test_a_saved_report_has_the_result_and_quiet_output_does_not(capsys: Capture
     assert Path("out").read_text().endswith("\n\nresult     holds: 2 claims in 4 states\n")
 
 
+@pytest.mark.thorough
 def test_ctrl_c_after_a_spec_that_holds_is_inconclusive() -> None:
     def interrupted() -> Iterator[SpecResult]:
         yield from check(CheckRequest("s.py"))
@@ -144,6 +145,7 @@ def test_a_long_first_name_keeps_its_start() -> None:
     assert line.render(RenderOptions()) == f"result     violated: {'a' * 55} ..."
 
 
+@pytest.mark.thorough
 def test_a_proof_that_skips_a_temporal_claim_is_partial(capsys: Capture) -> None:
     source = SPEC.replace("cover", "temporal").replace("Spec, ", "Spec, eventually, ")
     source = source.replace("two(self) -> bool", "two(self)")
@@ -152,6 +154,7 @@ def test_a_proof_that_skips_a_temporal_claim_is_partial(capsys: Capture) -> None
     assert capsys.readouterr().out.endswith(" partly proved: 2 of 3 claims at this size\n")
 
 
+@pytest.mark.thorough
 def test_an_undecided_recheck_is_inconclusive(capsys: Capture) -> None:
     assert run(["prove", "s.py", "--certificate", "p.json"]) == 0
     assert run(["prove", "--recheck", "p.json", "--time", "0.000001"]) == 20

@@ -52,6 +52,7 @@ def _in_folder_with_spec(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     Path("lamp.py").write_text(SPEC, encoding="utf-8")
 
 
+@pytest.mark.thorough
 def test_the_command_for_a_cover_shows_its_trace(mc: Mc) -> None:
     (command,) = re.findall(r"look +mc (check .*)", mc("check lamp.py --regardless").out)
     assert "is_on: False -> True" in mc(command).out
@@ -61,6 +62,7 @@ def test_a_simulation_suggests_a_hunt_that_is_not_skipped(mc: Mc) -> None:
     assert "`mc check --hunt --regardless`" in mc("simulate lamp.py --runs 1").flat
 
 
+@pytest.mark.thorough
 def test_the_gate_suggests_a_command_that_shows_the_violation(mc: Mc) -> None:
     Path("lamp.py").write_text(SPEC + FALSE_CLAIM, encoding="utf-8")
     Path("lamp.toml").write_text(MANIFEST, encoding="utf-8")

@@ -110,7 +110,7 @@ def output_of(
     return output
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_a_lasso_names_a_disabled_action_and_a_constraint_that_works(output_of: Runner) -> None:
     text = output_of(LEASE, "check", 13)
     assert "disabled throughout the loop" in text
@@ -122,7 +122,7 @@ def test_a_lasso_names_a_disabled_action_and_a_constraint_that_works(output_of: 
     assert "holds within" in output_of(fixed, "check --within bounded", 0)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_the_page_of_a_lasso_has_the_advice(output_of: Runner) -> None:
     assert "<li>tick is stopped by `self.now &lt; MAX`" in output_of(
         LEASE, "check --report html", 13
@@ -144,7 +144,7 @@ def test_a_guard_that_an_unfair_step_makes_true_is_no_bound(output_of: Runner) -
     assert 'add `fair="weak"`' in text
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "simulate", "replay run.json"])
 def test_show_selects_an_attribute_and_refuses_unknown_names(
     output_of: Runner, command: str
@@ -159,7 +159,7 @@ def test_show_selects_an_attribute_and_refuses_unknown_names(
     assert "did you mean `nodes`" in output_of(NODES, f"{command} --show node", 2)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_a_long_trace_keeps_the_middle_steps_that_the_violation_needs(output_of: Runner) -> None:
     chain = "".join(
         f"    @action\n    def a{n}(self):\n        require(self.stage == {n})\n"
@@ -215,7 +215,7 @@ class S(Spec):
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_a_counter_that_is_also_decremented_is_no_bound(output_of: Runner) -> None:
     assert "@constraint" not in output_of(LEAK, "check", 13)
     assert "@constraint" in output_of(LEAK.replace("self.used -= 1", "pass"), "check", 13)
@@ -247,7 +247,7 @@ def test_show_escapes_an_absent_key(output_of: Runner) -> None:
     assert "\a" not in output_of(RECORD_KEYS, "check --show hits[\a]", 12)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_the_page_of_a_lasso_folds_the_disabled_actions_but_not_the_advice(
     output_of: Runner,
 ) -> None:
@@ -258,7 +258,7 @@ def test_the_page_of_a_lasso_folds_the_disabled_actions_but_not_the_advice(
     assert "<li>tick is stopped by" in visible
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "check --report html"])
 def test_a_lasso_lists_calls_with_the_same_false_guard_once(
     output_of: Runner, command: str

@@ -191,7 +191,7 @@ def raising(head: str, statement: str) -> str:
     return RAISING.format(head=head, statement=statement.replace("\n", "\n        "))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("tier", "head"),
     [
@@ -225,6 +225,7 @@ def test_a_step_shows_an_exception_once_with_its_handler(
     assert text.count("raises") == 1
 
 
+@pytest.mark.thorough
 def test_an_exception_passes_a_lock_on_the_way_to_its_handler(output_of: Command) -> None:
     held = "with (yield from self.lock.acquire()):\n        self.verify()"
     text = output_of(raising(PROCESS, CATCH.format(held)))
@@ -238,6 +239,7 @@ def test_a_step_that_raises_nothing_shows_no_exception(output_of: Command) -> No
     assert "raises" not in text
 
 
+@pytest.mark.thorough
 @TIERS
 def test_a_cancellation_shows_its_victim_and_its_handler(output_of: Command, tier: str) -> None:
     head = "@process(Node, cancels=1)\n    def main(self, n: Node) -> Steps:"
@@ -327,7 +329,7 @@ TICKER = """
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @TIERS
 @pytest.mark.parametrize("other", ["", TICKER], ids=["stutter", "cycle"])
 def test_the_advice_for_an_unfair_process_makes_the_claim_hold(
@@ -491,14 +493,14 @@ UNWINDING = {
 }
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", UNWINDING)
 def test_only_a_handler_that_runs_is_shown(output_of: Command, name: str) -> None:
     statement, expected = UNWINDING[name]
     assert exception_rows(output_of, raising(PROCESS, statement)) == expected
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("error", ["SystemExit", "GeneratorExit"])
 def test_a_step_that_raises_a_base_exception_is_still_reported(
     output_of: Command, error: str
@@ -567,6 +569,7 @@ def test_the_holder_is_found_by_the_object_and_not_by_its_place(
     assert f"waits for {expected}" in output_of(TAKEN_OVER.format(first, second, third))
 
 
+@pytest.mark.thorough
 def test_a_guard_that_a_subclass_adds_is_not_taken_for_the_bundled_one(output_of: Command) -> None:
     classes = """
 @dataclass
@@ -585,6 +588,7 @@ class Paused(Lock):
     assert "waits for lock require(self.is_held)" in output_of(body, classes=classes)
 
 
+@pytest.mark.thorough
 def test_a_change_is_seen_in_a_large_object(output_of: Command) -> None:
     classes = """
 @dataclass
@@ -609,6 +613,7 @@ class Table:
     assert "last changed by main in step 2" in output_of(body, classes=classes)
 
 
+@pytest.mark.thorough
 def test_advice_agrees_with_the_fairness_that_is_found_missing(output_of: Command) -> None:
     body = UNFAIR.format("@process") + TICKER.replace('(fair="weak")', "")
     text = output_of(body, "--property", "finishes", "--needs-fairness")
@@ -616,6 +621,7 @@ def test_advice_agrees_with_the_fairness_that_is_found_missing(output_of: Comman
     assert "`@action` of `toggle`" not in text
 
 
+@pytest.mark.thorough
 def test_why_has_the_holder_under_the_number_of_the_original_step(
     output_of: Command, capsys: pytest.CaptureFixture[str]
 ) -> None:

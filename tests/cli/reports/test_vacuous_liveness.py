@@ -224,7 +224,7 @@ def test_no_fair_behaviour_within_the_constraint_is_reported_with_the_trace_to_t
     assert (note["vacuous"], actions(note)) == ("no fair behaviour", ["step"] * 4)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ENGINES)
 def test_the_claim_is_open_on_the_trace_to_the_cut(command: tuple[str, ...]) -> None:
     choice = "self.n += 1\n        self.done = oneof((True, self.done))"
@@ -239,6 +239,7 @@ def test_there_is_no_trace_to_the_cut_if_every_one_fulfils_the_claim() -> None:
     assert "trace" not in note
 
 
+@pytest.mark.thorough
 def test_vacuity_is_reported_whether_or_not_the_constraint_is_part_of_the_question(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -295,6 +296,7 @@ def test_a_fault_that_a_fair_set_forces_is_named(command: tuple[str, ...]) -> No
     assert note["says"] == "holds only because the fairness of `goes_on` forces the fault `lie`"
 
 
+@pytest.mark.thorough
 def test_a_fair_fault_action_is_named_only_if_the_claim_needs_it() -> None:
     spec = replace_once(HELPED, "(fault=True)", '(fault=True, fair="weak")')
     spec = replace_once(spec, "happened()", "happened(self.vote) or happened(self.accept)")

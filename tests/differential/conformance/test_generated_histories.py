@@ -29,7 +29,9 @@ from modelcheck.logs.entries import CallStatus, LogFile
 from modelcheck.logs.events import StepPattern
 from modelcheck.semantics.results.state_analysis import Cause
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_split_history_conforms_if_each_key_is_linearizable"
+)
 
 
 class Register:

@@ -19,7 +19,9 @@ from modelcheck.conformance.trail.engine import search_in_place
 from modelcheck.engines.python.spec_model import SpecModel
 from modelcheck.engines.python.transition_system import TransitionSystem
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_every_rule_keeps_the_verdict_of_an_exhaustive_search[4]"
+)
 
 LOGS_PER_SPEC = 182
 MAX_NODES = 300 if IS_FUZZING else 50

@@ -90,7 +90,6 @@ def outcome(request: ClassifyRequest, *, packs: bool) -> object:
     return replace(result, seconds=0)
 
 
-@pytest.mark.thorough
 def test_packed_files_have_the_same_entries_and_verdicts(tmp_path: Path) -> None:
     for seed in range(40):
         request = generate(seed, tmp_path)

@@ -422,7 +422,13 @@ SpecLoader: TypeAlias = Callable[..., LoadedSpec]
 """Loads the spec with a given action body and, optionally, a claim."""
 
 pytestmark = [
-    pytest.mark.thorough,
+    pytest.mark.thorough_except(
+        "test_the_engines_agree_on_an_action_body[self.low = 6 if self.low == 0 else 0]",
+        "claim29-cover",
+        "test_the_three_semantics_agree_on_an_action_body[body33]",
+        "test_the_three_semantics_agree_on_an_action_body[body49]",
+        "test_the_three_semantics_agree_on_an_action_body[body52]",
+    ),
     pytest.mark.xdist_group("bodies"),  # each spec is opened once, not once per worker
 ]
 

@@ -226,7 +226,7 @@ BEYOND_TYPES = [
 ]
 
 
-@pytest.mark.thorough
+@pytest.mark.mostly_thorough
 @pytest.mark.usefixtures("prover_alone")
 @pytest.mark.parametrize("name", BEYOND_TYPES)
 def test_every_command_reports_a_bound_only_if_it_is_left(name: str, tmp_path: Path) -> None:

@@ -11,7 +11,13 @@ from support.process_forms import outcome
 
 from modelcheck.cli.main import run
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_no_handler_sees_a_change_of_a_reversed_deque",
+    "a starred mismatch",
+    "a captured lock",
+    "test_the_forms_compile_in_components_actions_and_claims",
+    "def f(): yield;yield;f()",
+)
 
 HEADER = """\
 from collections import deque

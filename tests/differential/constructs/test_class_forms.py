@@ -20,7 +20,14 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "mixed list",
+    "factories and nested classes",
+    "annotations that are only hints",
+    "bound in a second annotation",
+    "items = self.nothing()",
+    "test_a_parameter_does_not_range_over_a_class_that_validates",
+)
 
 SOURCE: Final = """\
 from abc import ABC, abstractmethod

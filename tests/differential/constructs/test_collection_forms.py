@@ -31,7 +31,14 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "integers",
+    "lists",
+    "tuples",
+    "sets and bags",
+    "dicts",
+    "test_symmetry_reduction_keeps_one_state_per_orbit_of_unordered_forms",
+)
 
 HEADER: Final = """\
 import operator

@@ -19,7 +19,7 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("box4", "self.n = int(self.tallies[k] > self.tallies[0])")
 
 SOURCE: Final = """
 from modelcheck import Spec, action, invariant, require

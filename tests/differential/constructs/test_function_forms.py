@@ -296,7 +296,9 @@ def obstacles(body: str):
     return raised.value.diagnostics
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except(
+    "method of the spec", "extend", "collected", "name of a class", "text and bare raise"
+)
 @pytest.mark.parametrize("form", COMPILED)
 def test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier(form):
     assert_agrees(spec_text(COMPILED[form]))
@@ -310,7 +312,7 @@ def test_the_rewrite_that_a_note_suggests_is_compiled(form):
     assert_agrees(spec_text(rewritten))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("yield in a try", "chosen name", "raised in a loop")
 @pytest.mark.parametrize("form", NOT_COMPILED)
 def test_a_near_miss_is_left_to_the_python_tier(form):
     assert len(obstacles(NOT_COMPILED[form])) == 1

@@ -23,7 +23,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_a_form_has_the_same_steps_in_every_engine")
 
 HEADER: Final = """\
 import operator

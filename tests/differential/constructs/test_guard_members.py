@@ -177,7 +177,12 @@ def test_an_action_takes_the_members_of_its_shape(name, command, write, capsys):
     assert (found["not_taken"], found["not_strayed"]) == ("violated", "holds")
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except(
+    "unbounded-prove",
+    "long_tuple-bmc --max-depth 2 --keep-going",
+    "classes-prove",
+    "dict_keys-bmc --max-depth 2 --keep-going",
+)
 @pytest.mark.parametrize("command", ["bmc --max-depth 2 --keep-going", "prove"])
 @pytest.mark.parametrize("name", ENCODED)
 def test_the_encoding_takes_the_same_members(name, command, write, capsys):
@@ -247,7 +252,7 @@ class Derived(Short):
 """
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("other_folder")
 @pytest.mark.parametrize("place", SUBCLASS_PLACES)
 def test_a_subclass_is_offered_wherever_it_is_defined(write, place, tmp_path, monkeypatch, capsys):
     for folder in ("library", "specs"):
@@ -324,7 +329,7 @@ def test_an_invariant_takes_the_members_of_its_shape(guard, collection, command,
     assert (found["small"], found["tagged"]) == ("violated", "holds")
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("TAGGED")
 @pytest.mark.parametrize("collection", ["ALL", "TAGGED"])
 def test_a_temporal_claim_takes_the_members_of_its_shape(collection, write, capsys):
     claims = CLAIMS.format(kind="temporal", guard=f"require(m in {collection})", wrap="always")

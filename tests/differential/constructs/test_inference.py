@@ -28,7 +28,14 @@ from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "a string that only shrinks",
+    "objects that only an alias changes",
+    "test_a_claim_over_a_symbolic_range_is_not_proved_for_one_size",
+    "an unbound local that may also be None",
+    "a claim that uses a value before its guard",
+    "test_z3_follows_cpython_on_generated_actions",
+)
 
 DECLARATIONS: Final = Path(__file__).parents[1] / "specs" / "unannotated" / "declarations.py"
 

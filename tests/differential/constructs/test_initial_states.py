@@ -39,7 +39,11 @@ from modelcheck.runner.drivers.simulation import simulate
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_simulation_starts_in_the_same_states_in_both_engines[different]",
+    "many",
+    "test_one_initial_state_per_orbit_is_stored[different]",
+)
 
 SPEC: Final = '''
 """Digits that are chosen, and then turned."""

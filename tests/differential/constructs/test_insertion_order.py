@@ -14,7 +14,7 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.semantics.interpreter.transition_system import initial_states, successors
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("(self.d[key] for key in self.d)")
 
 SOURCE: Final = """\
 from modelcheck import Spec, action, require

@@ -18,7 +18,7 @@ from modelcheck.ir.types import IntType
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("parts2")
 
 SPEC: Final = '''
 """One number, and one step."""

@@ -27,7 +27,9 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_the_definitions_agree_with_cpython_on_every_short_list"
+)
 
 HEADER: Final = """\
 import bisect, copy, heapq, math

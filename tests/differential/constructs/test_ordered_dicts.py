@@ -19,7 +19,11 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "copies",
+    "self.n = int((self.d | {}) == self.e)",
+    "self.n = int(self.d.items() == self.e.items())",
+)
 
 HEADER: Final = """\
 from collections import OrderedDict

@@ -26,7 +26,14 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "DeepAtom-bmc --max-depth 3-150-MC120",
+    "FairDeepAtom-bmc --max-depth 3-150-MC120",
+    "DeepStep-prove-150-MC120",
+    "form28",
+    "form30",
+    "form39",
+)
 
 HEADER: Final = """\
 from dataclasses import dataclass

@@ -37,7 +37,9 @@ from modelcheck.semantics.interpreter.transition_system import successors
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "bodies6", "bodies7", "helpers", "temporary lists", "compared keys", "sequencer-632"
+)
 
 COMPILED: Final = {
     "records": [

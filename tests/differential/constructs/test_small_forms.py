@@ -182,7 +182,7 @@ def assert_agrees(text: str, original: str | None = None) -> None:
     assert (("small", False) in compiled.truths) == ("small" in violations(expected))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except("suppress", "optional copy", "attrgetter")
 @pytest.mark.parametrize("form", COMPILED)
 def test_a_small_form_has_the_states_and_verdicts_of_the_python_tier(form):
     assert_agrees(spec_text(COMPILED[form]))
@@ -198,7 +198,9 @@ def test_a_list_that_a_tuple_shares_is_compiled_correctly_or_not_at_all(body):
     assert not any(note.rejects for note in notes)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except(
+    "int(str(k))", "len(copy.deepcopy([k] if k else None) or [])", "len('%d-%d' % (k, k))"
+)
 @pytest.mark.parametrize(
     "value",
     [
@@ -263,7 +265,6 @@ def test_an_unknown_order_or_source_of_exceptions_is_left_to_cpython(module, bod
     assert not any(note.rejects for note in raised.value.diagnostics)
 
 
-@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("function", ["list", "sorted"])
 def test_an_order_note_says_when_a_constant_prevents_an_accelerator(function):
     text = spec_text("self.last = k * COSTS[list(COSTS)[k]]", f"IDS = {function}({{1, 2}})")

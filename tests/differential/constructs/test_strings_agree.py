@@ -33,7 +33,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("self.flag = self.level is self.n")
 
 SPEC: Final = r"""
 import sys

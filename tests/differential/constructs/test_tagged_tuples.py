@@ -23,7 +23,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("unpacking", "dicts", "try", "form9", "form12")
 
 HEADER: Final = """\
 from typing import Annotated

@@ -12,7 +12,7 @@ from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_a_claim_takes_them_on_the_python_tier")
 
 SPECS = '''"""Numbers are removed."""
 

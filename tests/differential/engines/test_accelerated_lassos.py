@@ -119,7 +119,6 @@ def test_a_native_search_reports_the_counterexample_of_the_tier(
     assert actual["properties"] == expected["properties"]
 
 
-@pytest.mark.thorough
 def test_a_lasso_keeps_the_fairness_that_would_rule_it_out() -> None:
     text = _UNFAIR.replace("[oldest] == 3", "[oldest] == 4")
     result = _search(text)

@@ -371,7 +371,6 @@ _THOROUGH = {
 }
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -506,7 +505,9 @@ def test_the_order_of_a_counter_that_nothing_observes_adds_no_states() -> None:
     assert native.statistics == merged.statistics != tier.statistics
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except(
+    "self.d = dict(self.c)", "for k, _ in self.c.most_common(1):;;    self.x = k"
+)
 @pytest.mark.parametrize(
     "use",
     [

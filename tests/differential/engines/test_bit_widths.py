@@ -11,7 +11,7 @@ from support.engines import explore_native, load_program
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_equal_dict_entries_compare_equal_at_every_width[4]")
 
 SPEC = '''"""Processes deliver one value each."""
 

@@ -16,7 +16,9 @@ from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Limits, Statistics, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_layered_spec_has_the_orbits_of_the_flat_spec[layered_broadcast]"
+)
 
 FILES = sorted((Path(__file__).parents[1] / "specs" / "layers").glob("*.py"))
 VARIANTS = [

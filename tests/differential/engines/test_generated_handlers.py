@@ -200,7 +200,7 @@ def test_a_nearly_symmetric_handler_is_not_compiled(style, producer, consumer):
     assert compile_unless_order_matters(spec_text(style, [producer], consumer)) is None
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("5")
 @pytest.mark.parametrize("seed", range(fuzz_spec_count(8)))
 def test_the_reduced_search_finds_the_orbits_of_the_unreduced_one(seed):
     rng = Random(seed)  # noqa: S311
@@ -267,7 +267,10 @@ def test_a_list_keeps_its_partial_order_when_optional_or_in_a_tuple(body):
     assert SemanticsComparison(LazyStateSpace(spec)).compare_states(1).errors == 0
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough_except(
+    "self.flag = (optional(me, src) or [(me, True)])[0][1]",
+    "self.flag = functional(me, src)[1][0][1]",
+)
 @pytest.mark.parametrize(
     "observation",
     [

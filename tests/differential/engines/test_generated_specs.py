@@ -23,7 +23,9 @@ from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_the_three_semantics_agree_on_generated_specs_that_cover_the_ir"
+)
 
 SPECS: Final = 36
 SEED: Final = 0

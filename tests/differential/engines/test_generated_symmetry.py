@@ -28,7 +28,9 @@ from modelcheck.runner.drivers.python import Options
 from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_generated_specs_have_the_same_results_with_and_without_symmetry"
+)
 
 SPECS: Final = 12
 SPARSE_SPECS: Final = 2

@@ -16,7 +16,7 @@ from modelcheck.semantics.results.vacuity import MaskedDeadlock
 from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.semantics.trace import State
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("many-Deadline")
 
 SPEC: Final = Path(__file__).parents[1] / "specs" / "hidden_deadlocks.py"
 

@@ -39,7 +39,7 @@ from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_the_engines_report_the_same_first_exception[2]")
 
 ROOT: Final = Path(__file__).parents[3]
 SPECS: Final = fuzz_spec_count(24)

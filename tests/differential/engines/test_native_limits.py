@@ -29,7 +29,7 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_any_number_of_claims_can_be_compiled[63-states]")
 
 ROOT: Final = Path(__file__).parents[3]
 SPECS: Final = (

@@ -154,7 +154,7 @@ _CASES = {
 }
 
 
-@pytest.mark.thorough
+@pytest.mark.thorough_except("a view that is passed to a helper")
 @pytest.mark.parametrize(("text", "expected"), _CASES.values(), ids=_CASES)
 def test_a_spec_has_the_states_and_verdicts_of_the_tier(text: str, expected: str) -> None:
     spec, options = _prepare(text), Options(keep_going=True)
@@ -246,7 +246,7 @@ def test_the_rewrite_for_the_order_of_a_counter_compiles() -> None:
     assert not _prepare(_spec(use.replace(old, new))).loaded.reasons
 
 
-@pytest.mark.thorough
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize(
     ("text", "engine", "claim"),
     [

@@ -22,7 +22,7 @@ from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.semantics.results.verdict import Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_the_claims_hold_where_the_assumptions_do[3-1-0]")
 
 SPEC = Path(__file__).parents[3] / "specs" / "byzantine_generals_oral.py"
 DECIDED = Atom("Phase", "DECIDED", 4)

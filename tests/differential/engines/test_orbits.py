@@ -26,7 +26,7 @@ from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Result
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("two_phase_commit-parameters0-2-56-34")
 
 MORE = Path(__file__).parents[1] / "specs"
 

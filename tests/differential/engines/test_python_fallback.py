@@ -22,7 +22,7 @@ from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_checking_liveness_in_python_is_reported")
 
 SPEC: Final = '''
 """Something that takes many bits."""

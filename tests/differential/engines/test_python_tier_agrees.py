@@ -29,7 +29,7 @@ from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_generated_specs_agree[0]")
 
 OPTIONS: Final = Options(Limits(states=1000 if IS_FUZZING else 60), keep_going=True)
 COMPILED_ONLY: Final = ("tendermint",)

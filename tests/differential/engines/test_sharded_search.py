@@ -31,7 +31,12 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_limit_in_a_widening_is_explained",
+    "hidden_deadlocks.py-Safe",
+    "test_widening_keeps_symmetry_hits_and_excluded_states",
+    "test_a_lost_node_without_a_store_is_inconclusive",
+)
 
 SPECS: Final = Path(__file__).parents[1] / "specs"
 SHARDED: Final = SPECS / "sharded.py"

@@ -16,7 +16,7 @@ from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers.native_simulation import NativeStepper
 from modelcheck.runner.drivers.simulation import simulate
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("specs/isis.py-WithoutTieBreak")
 
 ROOT = Path(__file__).parents[3]
 

@@ -24,7 +24,12 @@ from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Result
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_local_counter_keeps_symmetry",
+    "test_an_update_that_is_checked_afterwards_stays_on_the_fast_path",
+    "test_a_constant_that_leaves_no_symmetry_is_named",
+    "test_a_simulation_reports_the_same_causes",
+)
 
 SPECS: Final = '''"""Specs that are slow to check."""
 

@@ -12,7 +12,7 @@ from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Limits
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("all")
 
 SPEC: Final = '''
 """Messages of a type with 320,000 values, few at a time."""

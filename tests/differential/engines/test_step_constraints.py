@@ -18,7 +18,9 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.drivers.simulation import simulate
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_state_with_only_excluded_steps_is_no_deadlock", "test_bmc_respects_step_constraints[3]"
+)
 
 SPEC = '''"""Counters that go up by one or two, and are looked at where they go up by one."""
 

@@ -26,7 +26,12 @@ from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.semantics.trace import State, Step
 from modelcheck.traces.disabled_actions import explain_refused_step
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_fair_timeout_never_fires_while_an_ordinary_action_is_enabled",
+    "test_the_native_engine_agrees",
+    "test_the_export_guards_only_the_timeouts",
+    "test_the_python_tier_agrees",
+)
 
 SPEC = Path(__file__).parents[1] / "specs" / "timeouts.py"
 

@@ -20,7 +20,7 @@ from modelcheck.semantics.results.vacuity import UnreachedClause
 from modelcheck.semantics.results.verdict import Holds, Result
 from modelcheck.source.span import Span
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_a_claim_holds_whatever_replaces_a_vacuous_clause")
 
 ROOT: Final = Path(__file__).parents[3]
 CASES: Final = (("tests/differential/specs/untested.py", "Outbox"),)

@@ -31,7 +31,7 @@ from modelcheck.runner.drivers.simulation import simulate
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.semantics.results.verdict import Limits, Reason
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_simulation_and_reachable_states_widen_too")
 
 UNBOUNDED: Final = Path(__file__).parents[1] / "specs/widening/unbounded.py"
 SPECS: Final = fuzz_spec_count(5)

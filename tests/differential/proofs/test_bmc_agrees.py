@@ -15,7 +15,7 @@ from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, applicable_parameters, prepare_spec
 from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("perfect_links::WeaklyFairLink")
 
 ROOT = Path(__file__).parents[3]
 

@@ -15,7 +15,7 @@ from support.spec_library import lower_cached_spec, main_spec_name
 
 from modelcheck.ir.types import SortType
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("best_effort_broadcast-1")
 
 STATES: Final = 12 if IS_FUZZING else 1
 SIZES: Final = (1, 2, 3)

@@ -9,7 +9,11 @@ from support.sorted_specs import proved_for_all, write_spec
 
 from modelcheck.proofs.values.algebra import EncodingError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "for q in P: self.pair[p, q] = self.pair[q, p] + 1",
+    "test_a_broadcast_over_channels_is_proved_for_every_size[0-proved1]",
+    "for q in P: self.inbox[q].append(p)",
+)
 
 HEADER = """
 from collections import Counter, defaultdict

@@ -70,7 +70,6 @@ def compare(seeds: Iterable[int], folder: Path) -> Counter[str]:
     return tally
 
 
-@pytest.mark.thorough
 def test_the_proved_claims_of_a_few_protocols_hold(tmp_path: Path) -> None:
     tally = compare(range(QUICK_SPECS), tmp_path)
     assert tally["need_fairness"] > 0
@@ -84,7 +83,6 @@ def test_a_hundred_proved_claims_that_need_fairness_hold(tmp_path: Path) -> None
     assert tally["violated"] >= 100, tally
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("owner", "safeguard", "seed"),
     [(termination, "ranking_queries", 8), (ActionEncoder, "_obstacle", 16)],

@@ -19,7 +19,7 @@ from support.oracles.method_comparison import (
 )
 from support.spec_library import spec_names
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("perfect_links::SendingOnce")
 
 ROOT: Final = Path(__file__).parents[3]
 STATES: Final = 2_000

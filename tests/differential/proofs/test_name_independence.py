@@ -25,7 +25,9 @@ from modelcheck.runner.spec_loading import (
 )
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_bmc_finds_the_counterexamples_of_the_python_engine[action_as_the_start]"
+)
 
 HEAD: Final = '''
 from enum import Enum

@@ -14,7 +14,7 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.relational_form import form_for_proof
 from modelcheck.runner.spec_loading import Target, load_target, prepare_single_spec, prepare_spec
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("LateAbort")
 
 SPECS: Final = Path(__file__).parents[3] / "specs"
 VARIANTS: Final = [

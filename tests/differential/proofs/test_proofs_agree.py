@@ -12,7 +12,7 @@ from support.oracles.method_comparison import limited_z3
 
 from modelcheck.proofs.prove.stored.manifest_proofs import Reproof
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_inferred_lemmas_are_valid_python[787]")
 
 
 def test_explicit_search_refutes_no_proof() -> None:

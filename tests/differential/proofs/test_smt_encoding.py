@@ -42,7 +42,9 @@ from modelcheck.proofs.smt.integers import BitVectorEncoding, IntEncoding, Unbou
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_the_encoding_of_a_spec_has_its_states_and_steps[connection_pool]"
+)
 
 POOL_SIZE: Final = 40
 """States are sampled from this many, in BFS order."""

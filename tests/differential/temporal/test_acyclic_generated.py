@@ -9,7 +9,9 @@ import pytest
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.acyclic_comparison import compare_generated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_the_rules_prove_and_refute_only_what_the_full_search_does"
+)
 
 STUTTERING_FAIR_SETS: Final = (3, 6)
 """Specs with a false proof if a stuttering step enabled a `@fair` set."""

@@ -45,7 +45,6 @@ def verdict(result: Result) -> Holds | Violated | Inconclusive:
     return next(claim.verdict for claim in result.properties if claim.name == "claim")
 
 
-@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "expected", "is_reduced", "notes"),
     [
@@ -122,7 +121,7 @@ def test_the_needed_fairness_comes_from_the_full_search():
     assert [need.name for need in found.needs] == ["finish"]
 
 
-@thorough
+@pytest.mark.thorough_except("Crashes")
 @pytest.mark.parametrize("name", ["Finishing", "Bounded", "NeverTriggered", "Stuck", "Crashes"])
 def test_a_store_has_the_verdict_of_the_search_in_memory(name, tmp_path):
     result, expected = check(name, native=replace(NATIVE, store=tmp_path)), check(name)
@@ -142,7 +141,7 @@ def test_a_cluster_decides_liveness():
         )
 
 
-@thorough
+@pytest.mark.thorough_except("AllCrash")
 @pytest.mark.parametrize(
     "name", ["Token", "Restarts", "Rises", "Escapes", "Shortcut", "ForgetsWhileDown", "AllCrash"]
 )
@@ -167,7 +166,7 @@ def test_a_store_stops_at_the_level_of_a_stuck_state(tmp_path):
     assert result.statistics.depth == 5
 
 
-@thorough
+@pytest.mark.thorough_except("Finishing-False-Holds")
 @pytest.mark.parametrize(
     ("name", "is_same_build", "expected"),
     [("Finishing", True, Holds), ("Finishing", False, Holds), ("Stuck", True, Violated)],

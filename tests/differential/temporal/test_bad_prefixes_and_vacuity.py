@@ -43,7 +43,9 @@ from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, U
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.semantics.trace import Trace
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_prefix_refutes_a_formula_exactly_if_no_continuation_satisfies_it"
+)
 
 FALSE: Final = Disjunction(())
 MAX_OCCURRENCES: Final = 4

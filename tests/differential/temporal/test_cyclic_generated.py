@@ -11,7 +11,9 @@ from support.oracles.cyclic_comparison import FEATURES, compare_generated
 
 from modelcheck.liveness.native import compilation
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_both_engines_agree_if_edges_show_the_enabled_actions"
+)
 
 SAMPLE: Final = (1, 2, 3, 6, 7, 9)
 """Specs 3 and 7 have an SCC of more than 1,000 states."""

@@ -9,7 +9,9 @@ from modelcheck.engines.options import Options
 from modelcheck.runner.drivers import native, python
 from modelcheck.semantics.results.verdict import Holds, Limits, Reason
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_long_search_stops_in_the_level_of_a_stuck_state[symmetry]"
+)
 
 SPEC = """
 from modelcheck.lang import *

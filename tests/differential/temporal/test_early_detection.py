@@ -33,7 +33,13 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "options1",
+    "options3",
+    "Jams",
+    "test_the_fairness_of_a_refinement_is_checked_early",
+    "<lambda>-Reason.INTERRUPTED-python",
+)
 
 SPEC = """
 from typing import Annotated

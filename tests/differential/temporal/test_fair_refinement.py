@@ -12,7 +12,7 @@ from modelcheck.liveness.lasso_finder import PythonLassoFinder
 from modelcheck.runner.drivers import native, python
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("weak-expected0")
 
 SPECS = """
 from dataclasses import dataclass

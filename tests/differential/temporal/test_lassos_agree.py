@@ -13,7 +13,10 @@ from support.oracles.brute_force_lassos import compare_single_behaviour, compare
 
 from modelcheck.semantics.ltl import Lasso
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_lasso_is_found_exactly_if_one_violates_the_formula",
+    "test_the_only_fair_behaviour_is_found_exactly_if_it_violates_the_formula",
+)
 
 
 @settings(deadline=None, max_examples=example_count(100, 200))

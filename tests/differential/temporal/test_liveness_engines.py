@@ -26,7 +26,7 @@ from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("test_both_engines_find_the_lassos_of_a_graph")
 
 GRAPHS: Final = example_count(20, 40)
 BOUNDED: Final = example_count(12, 25)

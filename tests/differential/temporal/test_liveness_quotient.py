@@ -42,7 +42,12 @@ from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Verdict, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_an_error_in_a_permuted_state_is_reported",
+    "test_strong_fairness_serves_each_of_twenty_processes",
+    "self-loop",
+    "test_fairness_follows_an_element_around_a_self_loop",
+)
 
 SPECS: Final = fuzz_spec_count(3)
 CLAIMS: Final = 5

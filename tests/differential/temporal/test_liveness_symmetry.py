@@ -16,7 +16,9 @@ from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_symmetric_elements_keep_their_identity_along_a_behaviour"
+)
 
 TURNS = '''
 from __future__ import annotations

@@ -14,7 +14,9 @@ from modelcheck.liveness.native.emptiness import CsrStateGraph, NativeProduct
 from modelcheck.runner.drivers.python import explore
 from modelcheck.semantics.results.verdict import Violated
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_fair_method_that_raises_in_an_scc_already_found_unfair_is_reported"
+)
 
 HEAD: Final = """
 from typing import Annotated

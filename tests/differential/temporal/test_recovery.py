@@ -27,7 +27,10 @@ from modelcheck.semantics.results.verdict import (
 )
 from tests.support.engines import native_options
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_state_before_a_step_that_raises_is_no_counterexample",
+    "test_a_condition_that_raises_is_an_evaluation_error",
+)
 
 State = tuple[int, ...]
 """The shared variable, then the location of each process."""

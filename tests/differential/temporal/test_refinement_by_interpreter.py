@@ -15,7 +15,7 @@ from modelcheck.semantics.interpreter.transition_system import claim_env, initia
 from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import State
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("srikanth_toueg_broadcast-SrikanthTouegBroadcast")
 
 SPECS = Path(__file__).parents[3] / "specs"
 OTHERS = ("EchoesForgotten", "ThreeProcesses")

@@ -35,7 +35,13 @@ from modelcheck.semantics.results.verdict import (
     Violated,
 )
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_refinement_compares_real_rounds[python]",
+    "test_an_interrupt_before_a_tracked_search_keeps_every_claim",
+    "test_generated_protocols_have_the_verdicts_of_the_oracle[3]",
+    "test_generated_protocols_have_the_verdicts_of_the_oracle[5]",
+    "test_fairness_and_parameters_follow_the_concrete_round[python]",
+)
 
 ROUNDS: Final = Path(__file__).parents[1] / "specs" / "rounds.py"
 ALL: Final = Options(Limits(states=100_000), keep_going=True)

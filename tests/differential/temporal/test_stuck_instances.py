@@ -13,7 +13,9 @@ from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "(False, False)-Engine.NATIVE", "(False, False)-Engine.PYTHON", "(True, False)-Engine.PYTHON"
+)
 
 OWNERS = (0, 0, 1)
 """The process of each instance.  The first has two, which are symmetric."""

@@ -27,7 +27,9 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except(
+    "test_a_cycle_of_the_spec_that_is_longer_than_the_loop_does_not_close_it"
+)
 
 State: TypeAlias = tuple[int, int]
 Edges: TypeAlias = list[tuple[State, State]]

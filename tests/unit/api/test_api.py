@@ -229,6 +229,7 @@ def test_none_turns_a_flag_off() -> None:
     assert (result.verdict, result.figures) == ("holds", Figures(64, 273, 6))
 
 
+@pytest.mark.thorough
 def test_notebook_cells_become_a_module_with_only_what_the_class_needs(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

@@ -34,7 +34,7 @@ print(*sorted(sys.modules))
 FRONT_END = ("modelcheck.lang", "modelcheck.compiler", "modelcheck.passes", "llvmlite", "psutil")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("words", [["--help"], ["--version"], ["check", "--help"]])
 def test_help_and_version_import_no_heavy_modules(words: list[str]) -> None:
     assert not [name for name in imported_by(words) if name.startswith(FRONT_END)]

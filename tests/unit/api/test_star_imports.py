@@ -64,6 +64,7 @@ class Switch(Spec):
 """
 
 
+@pytest.mark.thorough
 def test_a_name_outside_the_star_import_can_be_imported_by_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -54,6 +54,7 @@ def test_a_report_to_a_dash_goes_to_standard_output(
     assert not Path("-").exists()
 
 
+@pytest.mark.thorough
 def test_a_page_to_a_dash_goes_to_standard_output(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -230,7 +230,7 @@ def test_gate_all_enforces_the_mutation_floor(
     assert ("mismatched `floor`: expected 67, found 66" in output.err) == (code == 14)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("floor", "wanted"),
     [
@@ -486,6 +486,7 @@ def test_a_presumption_that_fails_in_the_original_does_not_restart_the_mutant(tm
     assert runner.check_mutant(unnamed).status is MutantStatus.UNDECIDED
 
 
+@pytest.mark.thorough
 def test_ctrl_c_leaves_a_later_spec_complete_if_its_mutants_are(tmp_path, monkeypatch) -> None:
     def finish_second_spec(_function, work, _processes, sent, collect):
         if not work:

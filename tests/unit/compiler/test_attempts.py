@@ -203,6 +203,7 @@ def test_a_possible_mistake_comes_first_in_the_note() -> None:
     assert "MC212" in PythonTierNote.from_reasons(spec.reasons).blockers[0]
 
 
+@pytest.mark.thorough
 def test_an_ignored_annotation_makes_no_comparison_look_like_a_mistake() -> None:
     helper = "def is_size(self, size: int) -> bool:\n        return self.size == size\n\n    "
     text = CLUSTER.replace("@invariant", helper + "@invariant")
@@ -292,6 +293,7 @@ class S(Base):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("local", ["k: T", "k: 'T'"])
 def test_an_ignored_annotation_leaves_the_bound_of_its_namesake(tmp_path, capsys, local) -> None:
     (tmp_path / "base.py").write_text(BOUNDED_ALIAS.replace("k: T", local), "utf-8")

@@ -205,6 +205,7 @@ def test_a_component_may_be_passed_a_method_of_another(tmp_path: Path) -> None:
     assert len(lost.witness.steps[-1].choices) == 2
 
 
+@pytest.mark.thorough
 def test_components_may_be_declared_in_the_reverse_order_of_construction(tmp_path: Path) -> None:
     links, faults = (
         "    links: PerfectLinks[Process, Message]\n",

@@ -34,6 +34,7 @@ HELPERS: Final = (
 )
 
 
+@pytest.mark.thorough
 def test_the_work_is_linear_in_the_depth_of_calls(tmp_path: Path) -> None:
     (path := tmp_path / "spec.py").write_text(SPEC + HELPERS)
     with patch.object(default_reads, "_operands", wraps=default_reads._operands) as visit:  # noqa: SLF001  # called once per statement

@@ -131,6 +131,7 @@ def test_a_delivery_may_be_logged_in_an_earlier_file_than_its_broadcast():
     assert outcome(OBSERVED, files) == ("conforms",)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "files",
     [
@@ -262,6 +263,7 @@ def test_the_messages_of_a_client_are_ordered_by_its_file():
     assert outcome(spec, OVERTAKEN, "history.fifo_order") == ("violated", "fifo_order")
 
 
+@pytest.mark.thorough
 @pytest.mark.usefixtures("_no_search")
 def test_a_decision_needs_one_of_the_proposals_of_its_value():
     spec = OBSERVED.replace(f"BroadcastHistory(Process, {PROMISES}", "ConsensusHistory(Process, P")
@@ -329,6 +331,7 @@ def test_guarantees_agree_with_all_interleavings(count):
         )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("count", COUNTS)
 def test_invariants_agree_with_all_interleavings(count):
     bad_levels = {"ceiling": 1, "floor": -1, "shallow": -2}

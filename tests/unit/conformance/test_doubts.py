@@ -101,6 +101,7 @@ def test_a_log_does_not_differ_because_a_process_was_taken_for_a_message(files):
     assert "log `m` in `send`" in "".join(result.divergence.hints)
 
 
+@pytest.mark.thorough
 def test_a_log_differs_if_the_sort_of_its_processes_is_known():
     assert check([SEND_X], [READ_X, READ_X]).verdict.value == "differs"
     declared = POST.replace("@action\n    def send", '@action(by="m")\n    def send')

@@ -228,6 +228,7 @@ def test_a_call_that_a_guard_blocks_has_the_values() -> None:
     assert why(result).blamed.because[1:] == ("  require(self.value > 0)", "    0 > 0")
 
 
+@pytest.mark.thorough
 def test_the_page_of_a_long_log_has_its_last_steps_and_their_elements() -> None:
     jobs = [f"job-{number}" for number in range(50)]
     entries = [{"event": event, "job": job} for job in jobs for event in ("begin", "end")]
@@ -246,7 +247,7 @@ def test_names_from_a_log_stay_text() -> None:
     assert r"begin(</script><b>\x1b[2J)" in unescape(page)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.usefixtures("either_tier")
 def test_the_debugger_stands_at_the_blamed_step(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
@@ -260,6 +261,7 @@ def test_the_debugger_stands_at_the_blamed_step(
     assert "(x, {x})" in output
 
 
+@pytest.mark.thorough
 def test_a_log_that_conforms_has_nothing_to_debug() -> None:
     run(begin("x"))
     with pytest.raises(ConfigError, match="every event is explained"):

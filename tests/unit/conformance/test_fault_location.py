@@ -144,6 +144,7 @@ def test_a_wrong_argument_is_shown_beside_the_right_one(loader: LogLoader, tmp_p
     assert not any("Message" in each or "Receiver" in each for each in blamed.because)
 
 
+@pytest.mark.thorough
 def test_a_lost_line_is_named_as_the_step_that_would_help(
     loader: LogLoader, tmp_path: Path
 ) -> None:

@@ -209,6 +209,7 @@ def test_a_logged_field_is_observed_whole_or_for_the_actor(folder: Folder) -> No
     assert located == [1, 5, state.sent]
 
 
+@pytest.mark.thorough
 def test_a_field_without_an_annotation_is_not_compared_with_json(folder: Folder) -> None:
     assert folder.error("untyped", [{"event": "reset", "tag": [1.5]}])[:2] == ("MC821", 1)
 

@@ -71,7 +71,7 @@ def check(spec: str, *events: dict, tail: str = "", **fields):
     return result
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("type_", "body", "amount"), KINDS)
 def test_a_logged_argument_decides_the_verdict(type_: str, body: str, amount: object) -> None:
     spec, deposit = BANK.format(type=type_, body=body), {"event": "deposit", "amount": amount}

@@ -76,6 +76,7 @@ def test_keys_that_are_explained_at_once_count_as_progress(tmp_path: Path) -> No
     assert [report.depth for report in progress_of(entries, tmp_path, "key")] == [1, 2, 3, 4, 5]
 
 
+@pytest.mark.thorough
 def test_the_rejection_of_a_long_history_is_not_stopped_while_it_backtracks(tmp_path: Path) -> None:
     entries: list[dict[str, object]] = []
     for _ in range(100):

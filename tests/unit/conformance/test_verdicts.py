@@ -149,7 +149,7 @@ def events(text: str, key: str) -> list[object]:
     return [dict(zip(("event", key), each.split(), strict=False)) for each in text.split(",")]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("tier", ["", ON_THE_PYTHON_TIER], ids=["compiled", "python"])
 def test_zero_counts_and_observed_defaults_are_no_part_of_the_state(tier, monkeypatch):
     monkeypatch.setattr(plain_instances, "_MAX_SEARCHED", 1)

@@ -345,7 +345,7 @@ def test_every_strategy_finds_what_the_search_finds_and_shortens_it_as_far(load,
         assert depths(hunt.result(Reason.STOPPED, Deadline(None))) == expected
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("engine", [NATIVE, PYTHON], ids=["native", "python"])
 @pytest.mark.parametrize("name", ["Fair", "Excluded"])
 def test_no_violation_is_unfair_or_lies_beyond_a_constraint(load, name, engine):

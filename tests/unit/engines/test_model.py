@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+import pytest
+
 from modelcheck.engines.claim_hits import ClaimInfo, Hit
 from modelcheck.engines.model import INIT_ACTION, ActionInfo, Claims, Model, Signature, Transition
 from modelcheck.engines.options import Options
@@ -98,6 +100,7 @@ def test_shrinking_removes_a_cycle_and_a_detour() -> None:
     assert [transition.target for transition in shrunk] == SOLUTION
 
 
+@pytest.mark.thorough
 def test_simulation_finds_the_violation_and_proves_nothing() -> None:
     result = run_random_walks(Jugs(), SimulationOptions(runs=50, max_length=200, seed=1))
     violated, unknown = (each.verdict for each in result.properties)

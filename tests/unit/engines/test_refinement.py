@@ -284,6 +284,7 @@ def test_a_spec_whose_steps_match_or_stutter_refines_the_abstract_spec(path: Pat
     ]
 
 
+@pytest.mark.thorough
 def test_abstract_actions_that_are_never_matched_are_reported(path: Path) -> None:
     matched = (AbstractActionCoverage("counted", "Counted", ("vote", "close"), ("overflow",)),)
     assert explore_in_python(path, "Vote").refinement_coverage == matched
@@ -347,6 +348,7 @@ def test_a_mapping_that_gives_no_valid_state_is_an_evaluation_error(
         assert message in (verdict.message or "")
 
 
+@pytest.mark.thorough
 def test_symmetry_reduction_is_disabled_if_the_mapping_raises(path: Path) -> None:
     result = explore_with_symmetry(path, "Raising")
     assert result.symmetry.group_order == 1
@@ -371,6 +373,7 @@ def test_symmetry_reduction_does_not_change_the_refinement_verdict(path: Path, n
         assert one.trace.depth == other.trace.depth
 
 
+@pytest.mark.thorough
 def test_by_default_the_search_stops_at_the_level_of_the_unmatched_step(path: Path) -> None:
     assert explore_in_python(path, "Late", Options()).stopped is Reason.STOPPED
     assert (
@@ -600,6 +603,7 @@ class Latch(Spec):
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("seen", "holds"), [("self.seen", True), ("door.State.OPEN", False)])
 def test_two_modules_may_have_classes_with_the_same_name(
     tmp_path: Path, seen: str, holds: bool
@@ -828,6 +832,7 @@ def test_an_unmatched_step_is_reported_with_exit_code_12(path: Path) -> None:
     ]
 
 
+@pytest.mark.thorough
 def test_an_unmatched_initial_state_is_reported(path: Path) -> None:
     text, code = run_cli("check", f"{path}::Begun")
     assert code == 12
@@ -850,6 +855,7 @@ def test_a_variant_may_but_need_not_declare_that_it_violates_the_refinement(path
     assert report["variant"]["as_declared"] is False
 
 
+@pytest.mark.thorough
 def test_a_counterexample_to_a_refinement_replays(path: Path, tmp_path: Path) -> None:
     saved = tmp_path / "run.json"
     _, code = run_cli("check", f"{path}::Late", "--report", "json", "-o", str(saved))
@@ -859,6 +865,7 @@ def test_a_counterexample_to_a_refinement_replays(path: Path, tmp_path: Path) ->
     assert text.startswith("allowed    2 steps of Late\n")
 
 
+@pytest.mark.thorough
 def test_a_mapping_that_raises_can_be_debugged(path: Path) -> None:
     actual = find_trace(f"{path}::Raising", (), "evaluation")
     assert actual.raiser == "counted"
@@ -937,6 +944,7 @@ class Talk(Spec):
 '''
 
 
+@pytest.mark.thorough
 def test_the_symmetry_group_fixes_the_constants_of_the_abstract_spec(tmp_path: Path) -> None:
     (tmp_path / "court.py").write_text(COURT, encoding="utf-8")
     (tmp_path / "talk.py").write_text(TALK, encoding="utf-8")
@@ -976,6 +984,7 @@ SHARED = """        court.heard = heard
 """
 
 
+@pytest.mark.thorough
 def test_a_false_assumption_of_the_abstract_spec_is_noted(tmp_path: Path) -> None:
     assumed = """
     @assume

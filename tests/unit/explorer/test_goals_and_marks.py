@@ -251,6 +251,7 @@ def test_an_infinite_search_stops_at_the_cover(load: Load) -> None:
     assert find_path(spec, walk(spec, "up")[0], "five").message == "five is reached after 4 steps."
 
 
+@pytest.mark.thorough
 def test_the_native_engine_searches_from_an_asymmetric_state(
     load: Load, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -68,6 +68,7 @@ def test_an_expected_result_has_no_mismatches(path: Path, room: ActualResult) ->
     assert mismatch_messages(path, room) == []
 
 
+@pytest.mark.thorough
 def test_a_mismatch_mentions_symmetry_only_if_it_occurs_only_with_symmetry(
     path: Path, room: ActualResult
 ) -> None:
@@ -204,6 +205,7 @@ untested = ["goes_out"]
 """
 
 
+@pytest.mark.thorough
 def test_a_vacuous_fairness_constraint_may_be_declared_untested(tmp_path: Path) -> None:
     path = tmp_path / "lamp.py"
     path.write_text(LIVENESS_SPEC, encoding="utf-8")

@@ -140,7 +140,7 @@ def test_a_rebound_builtin_is_not_trusted() -> None:
     assert not is_hermetic_with("M: Final = max(2, 1)", "LARGEST = 1\nmax = min\nN = max(1, 2)\n")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "name",
     ["isis", "paxos", "two_phase_commit", "eager_reliable_broadcast", "leases", "tendermint"],

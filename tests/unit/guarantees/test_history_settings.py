@@ -198,7 +198,7 @@ def test_the_released_promises_keep_the_digest_that_stores_have(
     assert module_digest(lower(file, "S").module)[:12] == digest
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("promises", "digest"),
     [("all", "ccd321db2b34"), ("finite", "1d0336dde80c"), ("extended", "39a221de9af3")],
@@ -241,6 +241,7 @@ def test_a_subclass_may_extend_a_formula_in_the_python_tier(tmp_path: Path):
     assert check(path).claims["h.validity"].verdict == "holds"
 
 
+@pytest.mark.thorough
 def test_a_call_of_the_inherited_constructor_is_named_as_what_cannot_be_compiled(tmp_path: Path):
     members = """
     def __init__(self, processes: Elements[N], promises: tuple, is_correct: Callable[[N], bool]):

@@ -183,6 +183,7 @@ def test_every_form_of_declaration_gives_the_same_verdicts(form: str, tier: Tier
     assert [each.name for each in result.covers if each.witness] == ["history.some_delivery"]
 
 
+@pytest.mark.thorough
 def test_the_python_tier_asks_for_the_annotation_of_a_generic_component_with_actions() -> None:
     with pytest.raises(SpecError) as raised:
         declare(load(FORMS["component without annotation"]), "S")
@@ -190,7 +191,7 @@ def test_the_python_tier_asks_for_the_annotation_of_a_generic_component_with_act
     assert "`faults: CrashFaults[" in error.help
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @on_both_tiers
 def test_a_component_can_contain_a_history(tier: Tier) -> None:
     assert {*violations(check(tier(load(NESTED), "S")))} == {"history.inner.uniform_agreement"}
@@ -214,6 +215,7 @@ class Derived(S):
     assert {*violations(result)} == UNIFORM
 
 
+@pytest.mark.thorough
 def test_a_ghost_counter_can_identify_the_messages() -> None:
     edits = {"# members": "n: Ghost[int] = 0", "self.sender = p": "self.sender = p; self.n += 1"}
     assert {*violations(check(lower(load({**edits, '"hello"': "self.n"}), "S")))} == UNIFORM
@@ -226,6 +228,7 @@ def test_a_parameter_can_choose_the_promises() -> None:
     assert {*violations(check(lower(load(edits, UNIFORM="True"), "S")))} == UNIFORM
 
 
+@pytest.mark.thorough
 def test_the_claims_that_a_subclass_adds_are_checked() -> None:
     own = "class Own(BroadcastHistory[P, str]):\n    @invariant\n    def own(self): return False"
     result = check(lower(load({"# top": own, "= BroadcastHistory(": "= Own("}), "S"))
@@ -250,6 +253,7 @@ def test_other_arguments_run_on_the_python_tier(edits: dict[str, str]) -> None:
     assert {*violations(check(spec))} == UNIFORM
 
 
+@pytest.mark.thorough
 def test_an_undeclared_component_that_the_compiler_rejects_runs_on_the_python_tier() -> None:
     loose = "class Loose(Component):\n    def __init__(self, n):\n        self.twice = 2 * n"
     edits = {"# top": loose, "self.history =": "self.loose = Loose(1); self.history ="}
@@ -319,6 +323,7 @@ def test_mutation_testing_leaves_the_events_alone() -> None:
     assert not [each for each in mutations if "history" in file.source.line(each.span.line)]
 
 
+@pytest.mark.thorough
 def test_a_claim_without_its_decorator_is_reported_in_a_spec_with_a_history() -> None:
     file = load({"# members": "def few(self) -> bool: return len(self.got) < 2"})
     with pytest.raises(SpecError, match="few") as caught:
@@ -337,6 +342,7 @@ def test_a_spec_that_never_delivers_misses_a_cover(tier: Tier) -> None:
     assert [(e.name, e.witness) for e in result.covers] == [("history.some_delivery", None)]
 
 
+@pytest.mark.thorough
 def test_an_order_that_holds_because_no_delivery_matches_a_broadcast_misses_a_cover() -> None:
     edits = {"=PROMISES": "=['causal_order']", 'deliver(p, "hello")': 'deliver(p, (p, "hello"))'}
     result = check(lower(load(edits), "S"))
@@ -344,6 +350,7 @@ def test_an_order_that_holds_because_no_delivery_matches_a_broadcast_misses_a_co
     assert [each.name for each in result.covers if not each.witness] == ["history.some_delivery"]
 
 
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("tier", [{}, ON_PYTHON_TIER], ids=["compiled", "python"])
 class TestBadInput:
     def test_an_unknown_promise_is_underlined_and_the_known_ones_are_listed(
@@ -446,7 +453,7 @@ def test_a_mistake_is_reported_in_the_users_file(
     assert (error.code, text) == (code, underlined)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "edits",
     [
@@ -480,6 +487,7 @@ def test_the_python_tier_verifies_the_arguments_that_it_predicted(
     assert problem in error.message
 
 
+@pytest.mark.thorough
 def test_the_claim_digest_covers_the_promises_and_who_is_correct() -> None:
     def digest(edits: dict[str, str]) -> str:
         file = load(edits)

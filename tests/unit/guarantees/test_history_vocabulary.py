@@ -171,7 +171,7 @@ def test_the_listed_predicates_compile_and_do_not_raise(
     assert check(path, engine="python").claims["lemma"].verdict == "holds"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("call", "promise"),
     [

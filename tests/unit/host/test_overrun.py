@@ -41,7 +41,7 @@ def spin_past_the_deadline() -> int:
         return spin()
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("forks", [True, False])
 def test_a_builtin_is_ended_and_named(forks: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if not forks:
@@ -51,6 +51,7 @@ def test_a_builtin_is_ended_and_named(forks: bool, monkeypatch: pytest.MonkeyPat
     assert (caught.value.limit, caught.value.kept) == (Overrun.TIME, ["found"])
 
 
+@pytest.mark.thorough
 def test_a_parallel_task_is_ended_too() -> None:
     ((_, result),) = run_in_parallel(spin_past_the_deadline, {0: ()}, 1)
     assert isinstance(result, ChildOverrun)
@@ -119,6 +120,7 @@ def test_a_child_that_cooperates_may_finish_late(how: str) -> None:
     assert call_in_child(finish_slowly, how) == "done"
 
 
+@pytest.mark.thorough
 def test_a_child_that_is_stuck_while_it_finishes_is_ended() -> None:
     with pytest.raises(ChildOverrun, match="`spin`"):
         call_in_child(finish_slowly, "stuck again")

@@ -37,7 +37,7 @@ def wait_for_interrupt(on_progress: Callable[[], None]) -> Iterator[str]:
         yield "partial"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 def test_every_task_gets_a_process_and_a_result() -> None:
     assert dict(run_in_parallel(divmod, {n: (n, 2) for n in range(3)}, 2)) == {
         n: divmod(n, 2) for n in range(3)

@@ -42,7 +42,7 @@ resource.setrlimit(resource.RLIMIT_AS, before)  # the C library needs some to en
 """
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("work", "says"),
     [

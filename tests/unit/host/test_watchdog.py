@@ -51,6 +51,7 @@ class FailingFinalizer:
         raise ValueError
 
 
+@pytest.mark.thorough
 def test_an_abort_that_hits_a_finalizer_is_repeated_and_not_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -81,7 +82,7 @@ def test_work_is_aborted_whether_it_loops_catches_or_sleeps(work: Callable[[], N
         run_with_watchdog(work, abort_immediately)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("work", [loop_forever, swallow_first_abort])
 def test_work_is_aborted_without_signals_and_in_any_thread(
     work: Callable[[], None], monkeypatch: pytest.MonkeyPatch
@@ -161,6 +162,7 @@ except Over:
 """
 
 
+@pytest.mark.thorough
 def test_tracing_still_works_after_an_abort() -> None:
     command = [sys.executable, "-c", TRACED]
     process = subprocess.run(command, capture_output=True, check=True, text=True, timeout=120)

@@ -99,6 +99,7 @@ def unread_ghosts(folder: Path, more: str = "", even: str = "not self.lit") -> t
     return result.unused_ghosts
 
 
+@pytest.mark.thorough
 def test_an_unread_ghost_that_multiplies_states_is_reported(tmp_path: Path) -> None:
     # `even` is a function of `lit`, so it adds no states.
     assert unread_ghosts(tmp_path) == ("presses",)
@@ -110,6 +111,7 @@ def test_a_ghost_that_a_claim_depends_on_is_not_reported(more: str, tmp_path: Pa
     assert unread_ghosts(tmp_path, more) == ()
 
 
+@pytest.mark.thorough
 def test_a_ghost_that_a_used_ghost_depends_on_is_not_reported(tmp_path: Path) -> None:
     claim = """
     @cover

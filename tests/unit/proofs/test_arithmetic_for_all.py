@@ -101,7 +101,7 @@ def test_a_quotient_is_exact_for_every_value(claim: str, write_spec) -> None:
     assert is_proved(write_spec(COUNTER, claim, "BOTH = N + F"))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("claim", ["x != N / 2", "N / 100 < 7", "ceil(N / 100) <= 1"])
 def test_a_quotient_does_not_keep_its_declared_value(claim: str, write_spec) -> None:
     assert not is_proved(write_spec(COUNTER, claim))

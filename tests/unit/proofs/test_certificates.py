@@ -151,7 +151,7 @@ def rejection_code(certificate: Certificate, spec: str | None = None) -> str:
     return diagnostic.code
 
 
-@pytest.mark.thorough
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("for_all", [(), ("N",)])
 def test_a_certificate_of_proofs_is_accepted(for_all: tuple[str, ...]) -> None:
     certificate = cached_certificate("stairs.py", *for_all)
@@ -377,7 +377,6 @@ def test_a_certificate_of_a_false_claim_is_rejected(for_all: tuple[str, ...]) ->
     assert answers == ["unsat", "sat"]
 
 
-@pytest.mark.thorough
 def test_a_certificate_of_a_true_but_non_inductive_claim_is_rejected() -> None:
     alone = [InductionProof(("low_together",), 1)]
     assert rejection_code(build_test_certificate("stairs.py", inductions=alone)) == "MC362"
@@ -387,7 +386,6 @@ def test_a_certificate_of_a_true_but_non_inductive_claim_is_rejected() -> None:
     assert recheck_certificate(write_certificate_file(in_order), None, None).undecided is None
 
 
-@pytest.mark.thorough
 def test_a_k_induction_proof_has_an_obligation_for_each_base_case() -> None:
     proofs = [InductionProof(("close",), 1), InductionProof(("together_or_one_apart",), 3)]
     certificate = build_test_certificate("stairs.py", inductions=proofs)
@@ -414,6 +412,7 @@ def test_an_unwritable_certificate_path_is_rejected_before_the_proof(
     assert printed.out == ""
 
 
+@pytest.mark.thorough
 def test_a_recheck_lists_the_claims_it_checked(capsys: pytest.CaptureFixture[str]) -> None:
     path = write_certificate_file(cached_certificate())
     assert run(["prove", "--recheck", str(path)]) == 0
@@ -436,6 +435,7 @@ def test_prove_without_a_spec_is_a_usage_error() -> None:
     assert run(["prove"]) == 2
 
 
+@pytest.mark.thorough
 def test_the_documented_script_exports_obligations_that_cvc5_confirms(folder: Path) -> None:
     page = (DOCS / "reference" / "certificates.md").read_text(encoding="utf-8")
     (script,) = re.findall(r"^```python\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)

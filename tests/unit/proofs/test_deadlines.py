@@ -32,6 +32,7 @@ def count_clock_reads(deadline: float) -> int:
     return next(ticks)
 
 
+@pytest.mark.thorough
 def test_encoding_polls_the_deadline() -> None:
     assert count_clock_reads(1e9) > 500
     assert count_clock_reads(100.0) == 101

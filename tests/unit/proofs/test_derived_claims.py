@@ -129,6 +129,7 @@ def test_a_quiet_claim_is_derived_and_both_solvers_confirm_it(tmp_path: Path) ->
         assert solve_with_cvc5(obligation.smtlib) == "unsat", obligation.name
 
 
+@pytest.mark.thorough
 def test_a_derivation_falls_with_the_lemma_that_it_cites(tmp_path: Path) -> None:
     prover = make_prover(tmp_path, LOSSY, done_when_quiet=QUIET, kept=KEPT)
     assert prover.proved_names() == {"evaluation"}
@@ -161,12 +162,13 @@ def test_a_claim_that_repeats_a_false_bound_keeps_its_counterexample(tmp_path: P
     assert isinstance(prover.prove().results["few"], NotInductive)
 
 
+@pytest.mark.thorough
 def test_any_invariant_is_derived_if_its_steps_diverge(tmp_path: Path, monkeypatch) -> None:
     give_up_on_steps(monkeypatch, "hard")
     assert derived(make_prover(tmp_path, RELAY, hard=QUIET, kept=KEPT)) == {"hard"}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("names", ["ab", "abc"])
 def test_equivalent_claims_whose_steps_diverge_form_no_cycle(
     tmp_path: Path, monkeypatch, names: str
@@ -176,6 +178,7 @@ def test_equivalent_claims_whose_steps_diverge_form_no_cycle(
     assert prover.proved_names() == {"evaluation"}
 
 
+@pytest.mark.thorough
 def test_a_derivation_is_redone_once_what_it_cites_is_derived(tmp_path: Path, monkeypatch) -> None:
     give_up_on_steps(monkeypatch, "a", "b")
     prover = make_prover(tmp_path, RELAY, a=QUIET, b=QUIET, kept=KEPT)

@@ -299,6 +299,7 @@ def test_ctrl_c_in_a_z3_call_ends_a_proof_with_partial_results(
     assert Inconclusive(Reason.INTERRUPTED) in verdicts.values()
 
 
+@pytest.mark.thorough
 def test_ctrl_c_in_a_z3_call_during_encoding_leaves_the_claims_interrupted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

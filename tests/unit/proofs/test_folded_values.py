@@ -182,6 +182,7 @@ def test_a_claim_is_not_proved_while_the_iteration_limit_is_undecided(write_spec
     assert not outcome.result.certificate.claims
 
 
+@pytest.mark.thorough
 def test_a_claim_is_proved_if_no_loop_exceeds_its_iteration_limit(write_spec) -> None:
     spec = write_spec(COUNT_TO.format(5))
     assert reprove(prepare_single_spec(spec, ()), ["small"], 60).proved == {"small"}

@@ -96,7 +96,7 @@ class Sized(Spec):
     assert claims == {"as_many_as_itself", "evaluation"}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("bound", ["N", "MAJORITY", "len(Process) // 2"])
 def test_parameter_bounds_derived_from_a_size_are_dropped(tmp_path: Path, bound: str) -> None:
     text = f"""

@@ -274,6 +274,7 @@ def test_a_count_of_the_values_of_a_dict_is_a_threshold(tmp_path: Path) -> None:
     assert any("is_done or sum(1 for" in lemma.condition for lemma in lemmas)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

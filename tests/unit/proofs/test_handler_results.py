@@ -39,7 +39,7 @@ def prover_for(path, **options):
     )
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("item", "proved"), [("body) for", ALL), ("m) for m in Message for", {"evaluation"})]
 )

@@ -150,6 +150,7 @@ def test_a_false_lemma_is_violated_and_not_used(tmp_path: Path) -> None:
     assert outcome.exit_code == 12
 
 
+@pytest.mark.thorough
 def test_step_invariants_are_proved_and_refuted(tmp_path: Path) -> None:
     grows = claim_source("grows", "self.x >= old(self).x", "step_invariant")
     small = claim_source("small", "self.x <= old(self).x", "step_invariant")
@@ -204,6 +205,7 @@ def test_claims_are_inconclusive_without_an_initial_state(tmp_path: Path) -> Non
     assert verdict_of(outcome, "low") == Inconclusive(Reason.EVALUATION)
 
 
+@pytest.mark.thorough
 def test_only_the_selected_property_is_reported(tmp_path: Path) -> None:
     claims = claim_source("low", "self.x <= 6") + claim_source("lower", "self.y == 0")
     outcome = prove_counter(tmp_path, "self.x = min(self.x + 1, 6)", claims, properties=("low",))
@@ -211,6 +213,7 @@ def test_only_the_selected_property_is_reported(tmp_path: Path) -> None:
     assert [each.name for each in outcome.result.proofs] == ["low"]
 
 
+@pytest.mark.thorough
 def test_an_unselected_claim_is_still_used_as_a_lemma(tmp_path: Path) -> None:
     claims = claim_source("low", "self.x != 5") + claim_source("nothing", "self.y == 0")
     outcome = prove_counter(tmp_path, LATER, claims, properties=("low",))
@@ -228,6 +231,7 @@ def test_a_zero_time_limit_proves_nothing(tmp_path: Path) -> None:
     assert outcome.exit_code == 20
 
 
+@pytest.mark.thorough
 def test_ctrl_c_keeps_the_verdicts_so_far(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupted(*_: object) -> None:
         raise KeyboardInterrupt

@@ -114,7 +114,7 @@ def test_a_variant_shows_its_declared_claim_instead_of_a_lemma_violated_earlier(
         assert find_trace(spec, (), named[0] if named else None).name == expected
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["check", "bmc", "simulate --seed 1"])
 def test_the_json_of_a_variant_lists_its_lemmas_after_the_claim_that_is_shown(
     tmp_path, capsys, command
@@ -176,6 +176,7 @@ def test_a_lemma_that_is_false_is_a_violated_claim(tmp_path: Path) -> None:
     assert violated.name == "short"
 
 
+@pytest.mark.thorough
 def test_the_page_of_a_spec_has_a_section_for_lemmas(tmp_path: Path) -> None:
     (page,) = generate_pages(str(write_lamp(tmp_path)))
     assert isinstance(page, SpecPage)

@@ -159,7 +159,7 @@ def test_a_string_may_spell_the_name_of_an_alias_without_bounds(tmp_path):
     assert proved_of_nodes(tmp_path, "True", "False", "", top=top) == {"claim", "evaluation"}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("quoted", ["set[P]", "set[tuple[P | None, int]]"])
 def test_a_quoted_container_of_a_sort_is_proved_as_in_release_0_4(tmp_path, quoted):
     node = {"top": f"Group = '{quoted}'", "fields": "group: Group = field(default_factory=set)"}
@@ -305,6 +305,7 @@ def test_a_quoted_bound_that_no_global_name_leads_to_is_refused(tmp_path, top):
         proved_of_nodes(tmp_path, "True", "False", "", top=top, fields="box: Box = Box(0)")
 
 
+@pytest.mark.thorough
 def test_an_optional_flag_is_tested_with_is(tmp_path):
     parts = {
         "members": "vote: bool | None = None\n"
@@ -316,6 +317,7 @@ def test_an_optional_flag_is_tested_with_is(tmp_path):
     assert proved_for_all(write_spec(tmp_path, parts)) == {"claim", "evaluation"}
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "value", ["1", "self.flag and 1", "+True", "ONE", "Vote(1).yes", "Vote().yes", "VOTE.yes"]
 )
@@ -367,6 +369,7 @@ TIED: Final = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("parts", "proved"), [(LEAST, {"claim"}), (TIED, set())])
 def test_the_gate_proves_min_by_a_key_unless_keys_tie(tmp_path, parts, proved):
     spec = prepare_single_spec(str(write_spec(tmp_path, parts)), ())
@@ -379,6 +382,7 @@ def test_a_counterexample_that_breaks_a_tie_is_not_called_a_bug_in_the_checker(t
     assert "bug in modelcheck" not in "".join(capsys.readouterr())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("parts", "message"),
     [(TIED, "error[MC186]"), (TIED | {"body": "self.has_tied = True"}, "bug in modelcheck")],
@@ -392,6 +396,7 @@ def test_a_failed_replay_is_a_bug_unless_keys_may_tie(mc, tmp_path, monkeypatch,
     assert message in mc("prove --for-all P", write_spec(tmp_path, parts)).flat
 
 
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("least_size", [2, 5])
 def test_nothing_is_proved_if_keys_tie_at_some_size(tmp_path, capsys, least_size):
     parts = {
@@ -403,6 +408,7 @@ def test_nothing_is_proved_if_keys_tie_at_some_size(tmp_path, capsys, least_size
     assert not proved_by_command(capsys, write_spec(tmp_path, parts))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("test", "true_at"),
     [("== 0", {0}), ("== 1", {1}), ("<= 1", {0, 1}), (">= 2", {2, 3}), ("!= 1", {0, 2, 3})],
@@ -417,6 +423,7 @@ def test_a_claim_compares_the_count_of_an_item_with_0_or_1(tmp_path, test, true_
     assert proved - {"claim", "evaluation"} == {f"at_{count}" for count in true_at}
 
 
+@pytest.mark.thorough
 def test_a_claim_visits_a_dict_in_the_order_of_its_keys(tmp_path):
     parts = {
         "members": """\

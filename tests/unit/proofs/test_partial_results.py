@@ -125,6 +125,7 @@ def test_evaluation_covers_the_errors_of_a_claim_that_is_left_out(
     assert names == ({"easy", "evaluation"} if is_safe else {"easy"})
 
 
+@pytest.mark.thorough
 def test_a_selection_without_any_encoding_is_refused(write) -> None:
     path = str(write("chain.py", CHAIN.replace(SUPPORT, "len(sorted(self.b)[:9]) >= 0")))
     (outcome,) = prove_all(ProveRequest(path, for_all=("P",), properties=("support",)))

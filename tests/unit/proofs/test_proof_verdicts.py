@@ -296,6 +296,7 @@ def test_no_command_prints_a_proof_that_another_model_refutes(
     assert not any(line.startswith("proved") for line in output.out.splitlines())
 
 
+@pytest.mark.thorough
 def test_contradictory_side_axioms_of_a_step_are_an_internal_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -353,6 +354,7 @@ def test_undecided_assumptions_are_neither_contradictory_nor_a_basis_for_proofs(
         }
 
 
+@pytest.mark.thorough
 def test_no_lemma_is_proved_where_a_size_has_no_initial_state(tmp_path: Path) -> None:
     text = COUNTER.format(starts="N != 7", least=0, bound="N")
     outcome = prove(tmp_path, text, "N", only=("natural",))

@@ -101,6 +101,7 @@ def test_a_step_that_breaks_one_claim_is_tried_first_for_the_others(load, monkey
     assert tried == ["helper"]
 
 
+@pytest.mark.thorough
 def test_a_tiny_model_ends_a_query_after_one_undecided_attempt(load, monkeypatch):
     check, undecided = NativeRefuter._check, []  # noqa: SLF001
 
@@ -115,6 +116,7 @@ def test_a_tiny_model_ends_a_query_after_one_undecided_attempt(load, monkeypatch
     assert len(undecided) == 1
 
 
+@pytest.mark.thorough
 def test_a_claim_that_loses_a_lemma_fails_without_another_attempt_at_a_proof(load, monkeypatch):
     prove_steps, tried = InductionProver._prove_steps, []  # noqa: SLF001
 
@@ -148,6 +150,7 @@ def test_a_model_in_the_window_satisfies_its_formula_at_every_integer():
     assert "forall" not in sorts.expand(has_successors).sexpr()
 
 
+@pytest.mark.thorough
 def test_a_counterexample_that_needs_the_window_is_found_and_shown(load, monkeypatch):
     check = NativeRefuter._check  # noqa: SLF001
 
@@ -245,6 +248,7 @@ def test_the_proofs_of_a_false_bound_share_the_budget_of_the_searches(load, monk
     assert "assumes the upper bound of `count`, which" in bounds.describe()
 
 
+@pytest.mark.thorough
 def test_a_bound_that_is_proved_before_the_budget_ends_is_not_blamed(load, monkeypatch):
     leave = "    @action\n    def leave(self, g: Guest):\n        require(g in self.inside)\n"
     leave += "        self.inside.remove(g)\n        self.count -= 1\n"

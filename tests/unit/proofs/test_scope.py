@@ -105,6 +105,7 @@ def test_every_format_lists_what_stays_fixed(write_spec) -> None:
     }
 
 
+@pytest.mark.thorough
 def test_a_proof_at_one_size_has_the_row_of_a_check(write_spec) -> None:
     row = "N=3  F=1; assumption allowed holds"
     assert model_text(prove(write_spec(ASSUME.format("N > F")), row)) == row

@@ -150,6 +150,7 @@ def test_another_process_rechecks_the_certificate(certificate: Certificate, seed
     subprocess.run([sys.executable, "-c", script], env=environment, check=True)
 
 
+@pytest.mark.thorough
 def test_cvc5_confirms_every_obligation(certificate: Certificate) -> None:
     obligations = all_obligations(certificate)
     assert any(each.hints.axioms for each in obligations)

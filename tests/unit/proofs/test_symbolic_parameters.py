@@ -192,7 +192,7 @@ def bounds_match(bounds: Bounds, type_: Type, number: Callable[[Expr], int]) -> 
             assert_never(bounds)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("n", "t"), [(7, 2), (4, 1), (30, 9), (12, 0), (5, 3)])
 def test_bounds_and_definitions_follow_the_parameters(n: int, t: int, tmp_path: Path) -> None:
     symbolic = analyse(tmp_path)
@@ -223,6 +223,7 @@ def test_a_bound_that_does_not_depend_on_a_symbolic_parameter_stays_concrete(
     )
 
 
+@pytest.mark.thorough
 def test_a_variant_has_the_bounds_of_its_base_and_its_own(tmp_path: Path) -> None:
     file, _ = load_and_lower(tmp_path, SPEC, {})
     bounds = dict(analyse_symbolic_parameters(lower(file, "Variant"), ("N", "T")).bounds)
@@ -231,6 +232,7 @@ def test_a_variant_has_the_bounds_of_its_base_and_its_own(tmp_path: Path) -> Non
     assert bounds["votes"] == dict(analyse(tmp_path).bounds)["votes"]
 
 
+@pytest.mark.thorough
 def test_a_name_given_twice_is_one_symbolic_parameter(tmp_path: Path) -> None:
     assert analyse(tmp_path, names="N,T,N") == analyse(tmp_path)
 
@@ -392,6 +394,7 @@ def test_action_parameters_need_concrete_bounds(tmp_path: Path) -> None:
     assert "`more` of `count`" in diagnostic.message
 
 
+@pytest.mark.thorough
 def test_a_constant_of_another_file_is_not_confused_with_the_symbolic_parameter(
     tmp_path: Path,
 ) -> None:

@@ -155,6 +155,7 @@ def test_bmc_finds_the_shortest_traces_of_a_growing_list(write_spec):
     assert {name: each.trace.depth for name, each in found.items()} == {"short": 5, "fits": 6}
 
 
+@pytest.mark.thorough
 def test_a_negative_upper_bound_does_not_exclude_absent_values(write_spec):
     text = """
 class Debts(Spec):

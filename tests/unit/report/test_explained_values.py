@@ -111,6 +111,7 @@ def test_a_lasso_that_stutters_shows_the_false_guards_of_fair_actions(
     assert "unfair()" not in shown
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("fairness", ['fair="weak"', ""])
 def test_needs_fairness_names_the_branch_that_a_cycle_avoids(
     capsys: pytest.CaptureFixture[str], fairness: str

@@ -213,6 +213,7 @@ def test_the_python_tier_explains_the_same_events(path: Path) -> None:
     assert "history.sent" not in text
 
 
+@pytest.mark.thorough
 def test_text_shows_events_in_place_of_the_fields_of_the_history(script: Outcome) -> None:
     text = " ".join(to_check_result(script).report().split())
     assert f"events.py:{PROMISE_LINE} " in text
@@ -260,6 +261,7 @@ def test_the_diagram_highlights_exactly_the_events_of_the_sentence(script: Outco
     assert "<b>broadcasts Message([1])</b>" in page
 
 
+@pytest.mark.thorough
 def test_a_step_without_events_is_in_the_lane_of_its_integer_process(path: Path) -> None:
     page = to_check_result(outcome_of(path, "Woken")).report("html")
     assert ">process 1<" in page
@@ -282,6 +284,7 @@ def test_a_subclass_in_a_component_keeps_the_explanations_that_it_inherits(vote:
     assert "&lt;b&gt;`&#34; decided 10 (step 1)" in result.report("html")
 
 
+@pytest.mark.thorough
 def test_the_events_of_init_and_of_each_history_are_distinguished(vote: Outcome) -> None:
     result = to_check_result(vote)
     run = result.claims["other.termination"].run

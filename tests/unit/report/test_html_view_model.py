@@ -328,6 +328,7 @@ def executed_lines(run: TraceView, step: int) -> list[str]:
     return [dict(extract.lines)[line].strip() for extract, lines in extracts for line in lines]
 
 
+@pytest.mark.thorough
 def test_a_message_on_a_link_is_delivered_lost_or_pending(views: ViewBuilder) -> None:
     finding = views.finding(CRASH)
     assert finding.sentence.startswith("In the end, of two nodes")
@@ -347,6 +348,7 @@ def test_a_message_on_a_link_is_delivered_lost_or_pending(views: ViewBuilder) ->
     assert run.steps[2].arguments == "Node1, NEWS"
 
 
+@pytest.mark.thorough
 def test_relevant_steps_are_marked_and_their_incoming_messages_highlighted(
     views: ViewBuilder,
 ) -> None:
@@ -362,6 +364,7 @@ def test_relevant_steps_are_marked_and_their_incoming_messages_highlighted(
     assert [each.is_relevant for each in arrows] == [True, False, False]
 
 
+@pytest.mark.thorough
 def test_a_lane_shows_its_crash_and_its_name_in_the_claim(views: ViewBuilder) -> None:
     run = views.run(CRASH)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3"]
@@ -369,12 +372,14 @@ def test_a_lane_shows_its_crash_and_its_name_in_the_claim(views: ViewBuilder) ->
     assert sorted(each.alias for each in run.lanes if each.alias) == ["a", "b"]
 
 
+@pytest.mark.thorough
 def test_reading_a_persistent_value_is_a_message_to_the_reader(views: ViewBuilder) -> None:
     run = views.run(BOARD, "unread")
     writer, reader = run.steps[1].lane, run.steps[2].lane
     assert run.messages == (Message(f"Note(Node{writer + 1})", writer, reader, 1, 2),)
 
 
+@pytest.mark.thorough
 def test_each_value_read_in_a_loop_is_a_message(views: ViewBuilder) -> None:
     run = views.run(SHELF, "unread")
     first, second, reader = (each.lane or 0 for each in run.steps[1:])
@@ -384,6 +389,7 @@ def test_each_value_read_in_a_loop_is_a_message(views: ViewBuilder) -> None:
     )
 
 
+@pytest.mark.thorough
 def test_a_message_removed_by_a_fault_is_lost(views: ViewBuilder) -> None:
     run = views.run(POST, "none_lost")
     writer = run.steps[1].lane
@@ -394,6 +400,7 @@ def test_a_message_removed_by_a_fault_is_lost(views: ViewBuilder) -> None:
     assert [each.is_fault for each in run.steps] == [False, False, True]
 
 
+@pytest.mark.thorough
 def test_only_the_counted_values_are_messages(views: ViewBuilder) -> None:
     run = views.run(VOTE, "undecided")
     votes = {each.arguments: (number, each.lane) for number, each in enumerate(run.steps[:3])}
@@ -410,12 +417,14 @@ def test_a_trace_that_violates_several_claims_is_shown_once(views: ViewBuilder) 
     assert second.trace is None
 
 
+@pytest.mark.thorough
 def test_the_messages_on_links_are_listed_in_one_cell(views: ViewBuilder) -> None:
     run = views.run(CRASH)
     (net,) = [number for number, each in enumerate(run.places) if each.field == "links.net"]
     assert run.steps[2].cells[net] == ("Node1 to Node1: NEWS", "Node1 to Node3: NEWS")
 
 
+@pytest.mark.thorough
 def test_an_unnamed_receiver_gets_its_own_lane(views: ViewBuilder) -> None:
     run = views.run(COMMIT)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3", "others"]
@@ -425,6 +434,7 @@ def test_an_unnamed_receiver_gets_its_own_lane(views: ViewBuilder) -> None:
     assert run.messages == (Message(f"Ready(Node{sender + 1})", sender, 3, 1, 2),)
 
 
+@pytest.mark.thorough
 def test_the_executed_lines_of_a_step_include_its_helpers(views: ViewBuilder) -> None:
     run = views.run(CRASH)
     assert executed_lines(run, 1)[:2] == [
@@ -436,12 +446,14 @@ def test_the_executed_lines_of_a_step_include_its_helpers(views: ViewBuilder) ->
     assert "self.heard[node] = True" not in executed_lines(run, 3)
 
 
+@pytest.mark.thorough
 def test_a_claim_is_true_until_the_step_that_violates_it(views: ViewBuilder) -> None:
     run = views.run(CRASH)
     assert run.timelines == (ClaimTimeline("nobody_is_left_out", (True, True, True, False)),)
     assert run.violating_steps == (3,)
 
 
+@pytest.mark.thorough
 def test_the_state_has_a_cell_for_each_process(views: ViewBuilder) -> None:
     run = views.run(CRASH)
     entries = [
@@ -527,6 +539,7 @@ def test_a_limit_drops_the_point_of_no_return_but_not_the_violation(
     assert finding.trace.lost is None
 
 
+@pytest.mark.thorough
 def test_cover_witnesses_are_shown_if_nothing_is_violated(views: ViewBuilder) -> None:
     view = views.spec_view(BOARD, "written")
     assert view.verdict == "holds"

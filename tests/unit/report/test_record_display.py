@@ -81,16 +81,18 @@ def test_defaults_and_hidden_fields_are_omitted_unless_they_tell_records_apart(s
     assert "+ Append(term=2, nonce=2)" in text
 
 
+@pytest.mark.thorough
 def test_a_plain_object_has_its_attributes_in_the_order_of_its_initialiser() -> None:
     assert "Node(term=1, alive=True)" in report(PYTHON_TIER)
 
 
+@pytest.mark.thorough
 def test_an_object_is_called_by_its_place_unless_another_equals_it() -> None:
     assert "node = nodes[Server2]," in report(SPEC)
     assert "node = Node(term=0, alive=True)," in report(SPEC.replace("term == 0", "term == 1"))
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @BOTH_TIERS
 def test_an_arrow_has_the_payload_and_its_step_has_the_fields(source: str) -> None:
     assert "p0-)p1: Append(term=1, catchup=True) (sent in step 1)" in report(source, "mermaid")
@@ -160,6 +162,7 @@ def test_a_drop_that_an_object_counts_is_no_receipt() -> None:
     assert "p0-)p1" not in diagram
 
 
+@pytest.mark.thorough
 def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
     source = SPEC.replace("    body: Append", "    body: Append\n    seq: int = 4")
     assert "p0-)p1: Append(term=1, catchup=True), seq=4 (" in report(source, "mermaid")
@@ -168,10 +171,12 @@ def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
     assert ">(…term=1, catchup=True)</span>" in page
 
 
+@pytest.mark.thorough
 def test_a_long_label_keeps_a_final_flag_that_is_set() -> None:
     assert ">(…catchup=True, term=1, " in report(SPEC.replace("Append(1,", "Append(1, 5,"), "html")
 
 
+@pytest.mark.thorough
 def test_receipts_that_differ_only_at_the_end_have_different_labels() -> None:
     source = SPEC.replace("Append(1, catchup=True,", "Append(1, 5, (1, self.nodes[s].term),")
     source = source.replace("all(node.term == 0", "any(node.term == 0")

@@ -76,6 +76,7 @@ def test_only_the_differences_are_listed(old: Value, new: Value, lines: tuple[st
     assert tuple(map(str, diff_states(["x"], (old,), (new,)))) == lines
 
 
+@pytest.mark.thorough
 @given(st.lists(st.integers(0, 3), max_size=7), st.lists(st.integers(0, 3), max_size=7))
 def test_applying_a_list_diff_yields_the_new_list(old: list[int], new: list[int]) -> None:
     changes = diff_lists(tuple(old), tuple(new))

@@ -157,6 +157,7 @@ def test_threads_have_lanes_and_data_has_none(
     assert [each.lane for each in view.steps[1:]] == actors
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("extra", ["", NOT_COMPILED], ids=["compiled", "python"])
 def test_a_lost_update_shows_that_both_threads_read_the_same_value(extra: str) -> None:
     Path("spec.py").write_text(HEAD + LOST_UPDATE + extra, encoding="utf-8")

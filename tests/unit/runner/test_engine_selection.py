@@ -58,6 +58,7 @@ def prepare_clock(folder: Path, start: int = 0, claim: int = 4) -> PreparedSpec:
     return prepare_single_spec(str(path), ())
 
 
+@pytest.mark.thorough
 def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
     assert native_unavailable_reason() is None
     result = search_and_cross_check(prepare_clock(tmp_path), Options(), EngineOptions())
@@ -174,6 +175,7 @@ def test_an_llvmlite_that_lacks_a_function_gives_the_python_engine(
     assert why in caught.value.diagnostics[0].message
 
 
+@pytest.mark.thorough
 def test_each_name_that_we_take_from_llvmlite_is_required() -> None:
     sources = (path.read_text(encoding="utf-8") for path in Path(PACKAGE_FOLDER).rglob("*.py"))
     users = [text for text in sources if re.search(r"llvm\.binding import .*\bbinding", text)]

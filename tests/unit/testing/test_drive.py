@@ -171,6 +171,7 @@ def test_an_outcome_of_pytest_passes_through_with_the_steps():
     assert caught.value.__notes__[0].endswith("reset()")
 
 
+@pytest.mark.thorough
 def test_state_that_survives_a_restart_is_pointed_out():
     jobs = []
 
@@ -390,6 +391,7 @@ class BankDriver(Drives[Bank]):
         return {"accounts": self.accounts}
 
 
+@pytest.mark.thorough
 def test_a_spec_on_the_python_tier_drives_an_implementation(capsys):
     class Floors(BankDriver):
         def halve(self, account):

@@ -224,7 +224,7 @@ TLC_SAMPLE = (
 """A run of TLC takes two seconds.  Any case can be listed."""
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", CASES)
 def test_a_translated_action_has_the_expected_outcome(name: str, tmp_path: Path) -> None:
     assert outcome(CASES[name], tmp_path) == CASES[name].expected

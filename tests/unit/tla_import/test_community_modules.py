@@ -224,7 +224,7 @@ def test_the_operators_are_compiled(tmp_path, extends, equations):
     assert check(spec, engine="native", cross_check="off").verdict == "holds"
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("extends", "expression"),
     [
@@ -288,7 +288,7 @@ def test_an_edited_copy_of_a_module_is_imported_as_it_is_written(tmp_path):
     assert failures(tmp_path, load(tmp_path, "TLC, Folds", equation, Folds=copy)) == ([], "")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("helper", "body", "expected"),
     [("0", "Helper(s)", 3), ("0 (* c *)", " Helper( s )", 3), ("1", "Helper(s)", 1), ("0", "a", 2)],
@@ -318,7 +318,7 @@ def test_a_missing_operator_is_named_as_missing_and_its_source_can_be_included(t
     assert failures(tmp_path, model) == ([], "")
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("extends", "expression", "words"),
     [

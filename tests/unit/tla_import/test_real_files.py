@@ -151,6 +151,7 @@ PROPERTY prop_1600000000000010000
 """
 
 
+@pytest.mark.thorough
 def test_the_names_and_comments_of_the_toolbox_are_replaced(write_modules):
     imported = import_model(ImportRequest(*write_modules(TOOLBOX_CFG, MC=TOOLBOX, Counter=COUNTER)))
     assert imported.translation.class_name == "Counter"

@@ -64,7 +64,7 @@ SAFE = [
 ]
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("init", "update"), SAFE)
 def test_a_history_variable_is_left_out(write_module, tmp_path, init, update):
     model = apply_view(load_model(*write_module(init, update)))

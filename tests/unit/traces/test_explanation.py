@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Final
 
+import pytest
 from annotated_types import Interval
 from support.engines import load_program
 from support.initial_states import initial_states
@@ -127,6 +128,7 @@ def test_a_cycle_is_removed_as_a_whole() -> None:
     assert [each.number for each in result.necessary_steps] == [1, 4, 5]
 
 
+@pytest.mark.thorough
 def test_the_subtrace_of_a_random_counterexample_is_1_minimal() -> None:
     program = program_from_class(House)
     rng = random.Random(3)  # noqa: S311  # not for cryptography
@@ -305,6 +307,7 @@ def graph_spec(moves: dict[int, set[int]], bad: set[int]) -> type[Spec]:
     return Graph
 
 
+@pytest.mark.thorough
 def test_viability_agrees_with_the_fair_lasso_search() -> None:
     rng = random.Random(7)  # noqa: S311  # not for cryptography
     answers: set[bool] = set()

@@ -8,7 +8,7 @@ from support.process_forms import outcome
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.loader.spec_file import load_spec_file
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("if self.n: x = None", "KeyError-x-evaluation")
 
 CLASSES = (
     "from json import JSONDecodeError;from subprocess import TimeoutExpired"

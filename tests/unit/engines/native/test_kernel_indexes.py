@@ -67,6 +67,7 @@ def test_every_hash_maps_to_an_existing_bucket(hash_: int, buckets: int) -> None
     assert bucket(hash_, buckets) == hash_ * buckets >> 64 < buckets
 
 
+@pytest.mark.thorough
 @given(st.data(), st.integers(1, 1 << 62))
 def test_every_bucket_is_the_image_of_some_hash(data: st.DataObject, buckets: int) -> None:
     number = data.draw(st.integers(0, buckets - 1))
@@ -110,7 +111,7 @@ LARGE_ID = (1 << 32) + (1 << PARENT_SAMPLE_SHIFT)
 """A state id that does not fit in 32 bits, from which the tree can be read."""
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("words", [1, 3])
 def test_states_with_ids_above_32_bits_are_found_with_their_parents(words: int) -> None:
     # Only the states added here are written; the rest is untouched address space.

@@ -58,6 +58,7 @@ def test_a_search_that_stops_during_a_rehash_reports_an_incomplete_table() -> No
     ]
 
 
+@pytest.mark.thorough
 def test_the_highest_action_index_is_distinct_from_no_action() -> None:
     last = MAX_ACTIONS - 1
     steps = ((0, 0), (last, 1), (last, 0))
@@ -69,7 +70,7 @@ def test_the_highest_action_index_is_distinct_from_no_action() -> None:
     assert result.generated == 4
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("indexes", [IDS_32, IDS_64])
 def test_more_successors_than_fit_in_memory_stop_the_search(indexes: StateIdFormat) -> None:
     kernel, requested = always_overflowing_kernel(indexes)
@@ -92,6 +93,7 @@ def test_the_buffer_capacity_is_limited_by_memory_and_index_width(
     assert max_buffer_capacity(words, indexes, 1 << 60) == 1 << 32
 
 
+@pytest.mark.thorough
 def test_a_kernel_call_pauses_at_its_work_quota_whatever_the_chunk_size() -> None:
     # The chunk size assumes few successors per state, but later states may have many.
     kernel, states, capacity = grid_kernel(5, 1), 300, 5

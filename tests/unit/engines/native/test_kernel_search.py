@@ -283,6 +283,7 @@ def test_the_search_uses_fewer_threads_if_the_system_refuses_more(
     assert (result.stopped, result.distinct) == (None, 8**5)
 
 
+@pytest.mark.thorough
 def test_a_state_limit_is_met_exactly() -> None:
     config = SearchConfig(7, Limits(states=100_000), buckets=1, workers=2)
     result = parallel_bfs(grid_kernel(7, 1), ClaimMasks(), [bytes(8)], NoFallback(), config)

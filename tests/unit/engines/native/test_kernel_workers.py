@@ -52,6 +52,7 @@ def test_the_states_and_parent_bits_are_identical_with_1_8_and_32_workers(set_bu
     assert len(contents) == 1
 
 
+@pytest.mark.thorough
 def test_the_buffers_of_workers_take_a_small_part_of_the_budget(set_budget):
     set_budget(32 * MIB)
     store, ran = search_grid(32)

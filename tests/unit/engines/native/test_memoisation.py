@@ -123,7 +123,7 @@ def test_tables_change_no_verdict_coverage_or_bailout(tmp_path: Path, body: str)
     assert len(set(observations)) > 1
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["a guarded error", "an error", "clauses with probes"])
 def test_a_search_with_tables_agrees_with_the_python_engine(tmp_path: Path, name: str) -> None:
     program, options = load(tmp_path, CLAIMS[name]), Options(keep_going=True)

@@ -124,7 +124,7 @@ COUNTER_PARTS = {"guard": 3, "jump": 1, "claim": "self.n < 5"}
 RUNS_ACTION = {"claim": "possible(self.step) or self.n == 3"}
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("before", "edit", "expected"),
     [

@@ -84,6 +84,7 @@ def test_the_seed_determines_the_result() -> None:
     assert simulate(program_from_class(Walk), runs) != simulate(program_from_class(Walk), other)
 
 
+@pytest.mark.thorough
 def test_a_simulation_reports_violations_and_proves_nothing() -> None:
     result = simulate(program_from_class(Walk), SimulationOptions(runs=200, max_length=20, seed=1))
     assert result.method is Method.SIMULATION
@@ -151,6 +152,7 @@ def test_a_step_that_raises_ends_its_walk() -> None:
     assert violated.message in {"at[Node1] is 8, outside 0..6", "at[Node2] is 8, outside 0..6"}
 
 
+@pytest.mark.thorough
 def test_shrinking_may_end_in_a_different_evaluation_error() -> None:
     class Uneven(Walk):
         """A step raises where a node is at 4; a claim does where one is at 6."""

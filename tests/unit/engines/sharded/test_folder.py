@@ -119,6 +119,7 @@ def test_only_unlisted_segments_are_deleted(store):
     assert [each.read_text() for each in users] == ["mine"] * 3
 
 
+@pytest.mark.thorough
 def test_a_store_of_another_search_is_refused(store):
     renamed = replace(identity(), module=replace(identity().module, name="Other"))
     edited = replace(identity(), module=replace(identity().module, claims=()))
@@ -212,6 +213,7 @@ def test_malformed_content_with_a_valid_checksum_is_damage(store, change):
     assert refusal(store).startswith("MC704")
 
 
+@pytest.mark.thorough
 def test_a_failure_at_any_step_of_a_commit_leaves_a_complete_checkpoint(store, monkeypatch):
     def fail_at(step):
         steps = count()

@@ -245,7 +245,7 @@ def test_a_search_continues_on_other_nodes_after_every_time_slice(
         assert run_level(cluster, graph, depth, move) == reference_tally(graph, level)
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
 def test_a_search_continues_in_a_wider_layout(
     cluster: InProcessCluster, config: NodeConfig, seed: int

@@ -192,7 +192,7 @@ class CountingStorage(Storage):
             yield block
 
 
-@pytest.mark.mostly_thorough
+@pytest.mark.thorough
 @pytest.mark.parametrize(("words", "width"), [(1, 20), (64, 64)])
 def test_a_narrow_level_reads_few_blocks_of_a_deep_search(tmp_path, words, width):
     """The levels interleave, so their key ranges alone would not let any be skipped."""
