@@ -20,6 +20,6 @@ jobs:
           python-version: "3.13"
       - run: tests/renew
       - run: git diff tests/versions.txt
-      - run: sudo apt-get update && sudo apt-get install --yes redis-server # for examples/queue
+      - run: sudo apt-get update && sudo apt-get install --yes fish graphviz redis-server zsh
       - run: tests/run
       - run: tests/run --installed --thorough

@@ -1,4 +1,4 @@
-# Run every test once. `weekly.yml` has the other systems and versions.
+# Run the quick tests, the core and one share. `weekly.yml` has the other systems and versions.
 name: tests
 
 on:
@@ -9,19 +9,20 @@ permissions:
   contents: read
 
 jobs:
-  every-check:
+  ci:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: | # the last is the default
+            3.15
+            3.11
       - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: "21"
-      - run: sudo apt-get update && sudo apt-get install --yes redis-server # for examples/queue
-      - run: tests/run
-      - run: tests/run --installed --thorough
+      - run: sudo apt-get update && sudo apt-get install --yes fish graphviz redis-tools zsh
+      - run: .ci/run
         env:
-          NEEDS_TLC: "1" # fail instead of skipping the TLC tests if Java is missing
+          PYTHON: python3.11

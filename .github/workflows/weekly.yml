@@ -1,4 +1,4 @@
-# Fuzz with new seeds, check the slow models, and run the tests on other systems and versions.
+# Run the checks of a release, and the tests on other systems and versions.
 name: weekly
 
 on:
@@ -10,37 +10,27 @@ permissions:
   contents: read
 
 jobs:
-  fuzzing:
+  release:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [tests, gate, pyright, fuzzing, lowest]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.13"
-      - run: python -m pip install --constraint tests/versions.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup --hypothesis-profile=search -k "not test_the_library_passes_the_gate"
+          python-version: | # the last is the default
+            3.15
+            3.11
+      - uses: actions/setup-java@v6
+        with:
+          distribution: temurin
+          java-version: "21"
+      - run: sudo apt-get update && sudo apt-get install --yes fish graphviz redis-tools zsh
+      - run: tests/release ${{ matrix.part }}
         env:
-          FUZZ_SPECS: "500"
-      - run: PYTHONPATH=tests python tests/campaigns/compare_with_cpython.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
-        if: always()
-      - run: PYTHONPATH=tests python tests/campaigns/compare_with_cpython.py --library 5000
-        if: always()
-      - run: PYTHONPATH=tests python tests/campaigns/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000 --unwinding
-        if: always()
-      - run: PYTHONPATH=tests python tests/campaigns/compare_processes.py --seed "$GITHUB_RUN_NUMBER" --specs 2000
-        if: always()
-      - run: python -m pyright # finds a few errors that pyrefly misses, but is ten times slower
-        if: always()
-
-  slow-models:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v7
-      - uses: actions/setup-python@v7
-        with:
-          python-version: "3.13"
-      - run: python -m pip install --constraint tests/versions.txt .
-      - run: mc gate specs --all --fresh
+          PYTHON: python3.11
 
   every-check:
     strategy:
@@ -49,10 +39,12 @@ jobs:
         os: [ubuntu-latest, ubuntu-24.04-arm, macos-latest]
         python: ["3.11", "3.12", "3.13", "3.14"]
         exclude:
-          - { os: ubuntu-latest, python: "3.11" } # in `tests.yml`
+          - { os: ubuntu-latest, python: "3.11" } # in the job above
         include:
           - { os: ubuntu-latest, python: "3.15" }
     runs-on: ${{ matrix.os }}
+    env:
+      CI: "false" # skip the tests of programs that a system lacks
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
@@ -66,20 +58,6 @@ jobs:
         if: runner.os == 'Linux'
       - run: tests/run
       - run: tests/run --installed --thorough
-        env:
-          NEEDS_TLC: "1" # fail instead of skipping the TLC tests if Java is missing
-
-  lowest-versions:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v7
-      - uses: actions/setup-python@v7
-        with:
-          python-version: "3.11"
-      - run: tests/lowest > lowest.txt
-      - run: python -m pip install --constraint lowest.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup -k "not test_the_library_passes_the_gate"
-      - run: mc gate specs --fresh
 
   windows:
     strategy:
@@ -87,11 +65,13 @@ jobs:
       matrix:
         python: ["3.11", "3.14"]
     runs-on: windows-latest
+    env:
+      CI: "false" # skip the tests of programs that Windows lacks
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7
         with:
           python-version: ${{ matrix.python }}
       - run: python -m pip install --constraint tests/versions.txt .[tests]
-      - run: python -m pytest -n auto --dist loadgroup -k "not test_the_library_passes_the_gate"
+      - run: python -m pytest -n auto -r sfE tests -k "not test_a_library_spec_passes_the_gate"
       - run: mc gate specs --fresh

@@ -31,7 +31,7 @@ def test_only_the_tests_of_changed_packages_run(tmp_path: Path, write: Write) ->
 
     for script in ("run", "affected"):
         shutil.copy(Path(__file__).parents[1] / script, write(f"tests/{script}"))
-    for tool in ("ruff", "lint-imports", "pyrefly", "pytest", "mkdocs"):
+    for tool in ("ruff", "lint-imports", "pyrefly", "pytest"):
         write(f".venv/bin/{tool}", '#!/bin/sh\necho ran "$@"').chmod(0o755)
     write("modelcheck/gate/job.py")
     write("tests/cli/test_other.py", "from modelcheck.gate import job")
@@ -51,12 +51,11 @@ def test_only_the_tests_of_changed_packages_run(tmp_path: Path, write: Write) ->
         *("tests/cli/gate", "tests/cli/test_other.py", "tests/cli/test_sessions.py"),
         *("tests/project/test_private_names.py", "tests/unit/gate"),
     ]
-    assert "-m not thorough tests/unit/gate" in call("tests/run", "--installed", "--changed")
+    assert "-m not thorough tests/cli/gate" in call("tests/run", "--installed", "--changed")
     thorough = call("tests/run", "--installed", "--changed", "--thorough")
-    assert "-m thorough tests/unit/gate" in thorough
+    assert "-m thorough tests/cli/gate" in thorough
     commit()
     write("tests/errors/cases/sample.py")
     assert tested("--changed") == ["tests/errors"]
     write("modelcheck/unlisted/module.py")
-    assert "tests" in (everything := tested())
-    assert tested("--changed") == everything
+    assert tested("--changed") == tested() == ["tests"]

@@ -1,0 +1,119 @@
+"""The scripts that run the checks lose no failure, in a checkout whose tools are stubs."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs bash")
+
+ROOT = Path(__file__).parents[2]
+SCRIPTS = (".ci/run", ".ci/steps.sh", "tests/run", "tests/release", "tests/newest-python")
+UTILITIES = ("bash", "date", "dirname", "env", "id", "mktemp", "rm", "sh", "tr")
+TOOLS = ("ruff", "lint-imports", "pyrefly", "pytest", "pyright", "mc", "uv", "python", "ln")
+PROGRAMS = ("cc", "chromium", "dot", "fish", "ip", "java", "redis-server", "zsh", "python3.15")
+
+
+@pytest.fixture
+def stub(write):
+    def write_stub(path: str, then: str = "") -> None:
+        write(path, f'#!/bin/sh\necho ran {Path(path).name} "$@"\n{then}\n').chmod(0o755)
+
+    return write_stub
+
+
+@pytest.fixture
+def run_script(tmp_path, write, stub):
+    for script in SCRIPTS:
+        shutil.copy(ROOT / script, write(script))
+    write(".ci/share", "8\n")
+    for path in ("tests/install", "tests/lowest", *(f".venv/bin/{tool}" for tool in TOOLS)):
+        stub(path)
+    for program in PROGRAMS:
+        stub(f"bin/{program}")
+    for utility in UTILITIES:
+        (tmp_path / "bin" / utility).symlink_to(shutil.which(utility))
+
+    def run(*words: str) -> tuple[int, str]:
+        done = subprocess.run(
+            [tmp_path / words[0], *words[1:]],
+            env={"PATH": str(tmp_path / "bin")},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        return done.returncode, done.stdout
+
+    return run
+
+
+def test_ci_runs_the_quick_tests_the_core_and_the_committed_share(run_script, stub):
+    stub(".venv/bin/pytest", 'echo "CI=$CI"')
+    code, output = run_script(".ci/run")
+    assert code == 0, output
+    assert "-m not thorough tests\nCI=true" in output
+    assert "--share=core --share=8 -m thorough tests\nCI=true" in output
+    assert "note: .ci/share is 8" in output
+
+
+def test_ci_goes_on_after_a_failed_step_and_fails(run_script, stub):
+    stub(".venv/bin/ruff", "exit 1")
+    code, output = run_script(".ci/run")
+    assert "--share=8" in output
+    assert (code, output.splitlines()[-1]) == (1, "FAILED: tests/run --installed")
+
+
+@pytest.mark.parametrize(
+    ("program", "message"),
+    [
+        ("java", "install default-jre-headless"),
+        ("chromium", "install chromium"),
+        ("dot", "install graphviz"),
+        ("redis-server", "install redis-tools"),
+        ("python3.15", "CI needs the newest Python"),
+    ],
+)
+def test_ci_fails_without_a_program(run_script, tmp_path, program, message):
+    (tmp_path / "bin" / program).unlink()
+    code, output = run_script(".ci/run")
+    assert code == 1
+    assert message in output
+
+
+def test_ci_installs_a_missing_program(run_script, stub, tmp_path):
+    (tmp_path / "bin/java").rename(tmp_path / "java")
+    (tmp_path / "bin/id").unlink()
+    (tmp_path / "bin/id").write_text("#!/bin/sh\necho 0\n", encoding="utf-8")
+    (tmp_path / "bin/id").chmod(0o755)
+    stub("bin/apt-get", f'[ "$4" != default-jre-headless ] || {shutil.which("mv")} java bin')
+    code, output = run_script(".ci/run")
+    assert code == 0, output
+
+
+@pytest.mark.parametrize("code", [1, 5])
+def test_the_quick_run_ends_with_the_totals_and_the_exit_code_of_pytest(run_script, stub, code):
+    stub(".venv/bin/pytest", f"echo the totals; exit {code}")
+    found, output = run_script("tests/run")
+    assert (found, output.splitlines()[-1]) == (code, "the totals")
+
+
+@pytest.mark.parametrize("words", [("tests/run", "--share", "all"), ("tests/release", "nothing")])
+def test_a_wrong_argument_prints_the_usage(run_script, words):
+    code, output = run_script(*words)
+    assert (code, output.split()[:2]) == (2, ["usage:", words[0]])
+
+
+def test_a_release_runs_everything(run_script, stub):
+    for tool in ("pytest", "mc"):
+        stub(f"build/lowest/bin/{tool}", "echo with the lowest versions")
+    code, output = run_script("tests/release")
+    assert code == 0, output
+    assert "--share" not in output
+    for ran in ("-m thorough tests", "mc gate specs --all --fresh", "pyright", "profile=search"):
+        assert any(ran in line for line in output.splitlines() if line.startswith("ran "))
+    assert output.count("with the lowest versions") == 2
