@@ -80,8 +80,6 @@ def explore_native(
 
 def _assert_steps_are_those_of_cpython(program: Program, reader: StateReader) -> None:
     """Check that some stored states, from all depths, are successors of their parents."""
-    if reader.module.field_names() != program.module.field_names():
-        return  # The search has added or dropped fields.
     children = range(0, reader.size, reader.size // _SAMPLED_STATES + 1)
     for parent, group in groupby(children, reader.parent):
         if parent >= 0:

@@ -2,7 +2,8 @@
 
 Unlike the wall time of `--durations`, it hardly depends on what else the machine is doing. The
 record includes fixtures and child processes. The limit turns an endless loop, even in compiled
-code, into a crash of the worker, which pytest-xdist reports as the failure of that test.
+code, into a crash of the worker, which pytest-xdist reports as the failure of that test. Without
+pytest-xdist, it ends pytest. There is no limit while fuzzing.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Compiled code and formulas compute what CPython does, on every small input of an operation.
+"""Compiled code computes what CPython does, on every small input of an operation.
 
 An off-by-one shows only at a boundary, such as an empty list, a tie or the last index. So each
 spec starts in every combination of its inputs, and each form is an action that records a result.
@@ -26,7 +26,7 @@ from modelcheck.runner.drivers.python import explore
 from modelcheck.semantics.interpreter import transition_system as interpreter
 
 SMT_INPUTS: Final = 16
-"""Evaluating the formulas is slow, so they get a sample of the inputs."""
+"""Evaluating the formulas is slow, so they are compared with the interpreter on a sample."""
 SPEC: Final = """\
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, replace
@@ -134,11 +134,10 @@ GROUPS: Final = {
         "del self.xs[a:]",
         results("self.xs.pop(a)"),
         "self.r = xs\nself.r.insert(a, 9)",
-        "self.xs.remove(a)",
-        results("xs.index(a)"),
         results("xs.count(a)", "int(a in xs)", "sum(xs)", "max(xs, default=a)", "len(xs)"),
         results("int(all(x > a for x in xs))", "int(any(x == a for x in xs))"),
-        results("next((x for x in xs if x > a), 9)", "min(xs, key=lambda x: abs(x - a))"),
+        results("next((x for x in xs if x > a), 9)"),
+        results("min(xs, key=lambda x: abs(x - a))"),
         "self.r = sorted(xs, key=lambda x: abs(x - a)) + sorted(xs, key=abs, reverse=True)",
         "self.r = [n * x for n, x in enumerate(reversed(xs), a)]",
         "first, *rest = xs\nself.r = [*rest, first]",
@@ -174,6 +173,9 @@ GROUPS: Final = {
         "queue = deque(xs)\nqueue.rotate(a - 1)\nqueue.appendleft(a)\nself.r = list(queue)",
         "queue = deque(xs, maxlen=2)\nqueue.append(a)\nself.r = [queue.popleft(), *queue]",
         "self.r = [*accumulate(xs), *(y - x for x, y in pairwise(xs))]",
+        "self.xs.remove(a)",
+        results("xs.index(a)"),
+        results("xs.count(a)"),
         "self.r = [x - y for x, y in combinations(xs, 2)]",
         results("sum(x < y for x, y in product(xs, range(a + 1)))", "len({x // 2 for x in xs})"),
         "n: dict[int, int] = defaultdict(int)\nfor x in xs: n[x] += x\nself.r = [n[a]]",
@@ -202,12 +204,13 @@ GROUPS: Final = {
             f"bag = Counter(xs) {op} Counter(ys)\n{results('bag[0]', 'bag[1]', 'len(bag)')}"
             for op in "+-|&"
         ),
-        "d = dict(zip(xs, ys))\n" + results("len(d)", "d.get(0, 9)", "sum(d.values())", "d[1]"),
+        "d = dict(zip(xs, ys))\n" + results("len(d)", "d.get(0, 9)", "sum(d.values())"),
+        results("dict(zip(xs, ys))[1]"),
         "d = dict(zip(xs, ys))\n" + results("d.setdefault(0, 3)", "d.pop(1, 9)", "len(d)"),
         "d = {x: 1 for x in xs} | {y: 2 for y in ys}\n" + results("d.get(0, 0)", "d.get(1, 0)"),
     ),
 }
-"""How a spec chooses its inputs, and then its forms. Those that raise must raise alike."""
+"""How a spec chooses its inputs, and then its forms. A form that raises has no successor."""
 
 
 def load_group(group: str, write: Write) -> Program:

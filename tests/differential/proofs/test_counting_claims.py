@@ -24,6 +24,9 @@ class Room(Spec):
 OPERATORS: Final = ("<", "<=", "==", "!=", ">", ">=")
 
 
+@pytest.mark.thorough_except(
+    "len(self.inside) {} len(Node)", "len(self.inside) {} len(Seat)", "self.inside {} self.waiting"
+)
 @pytest.mark.parametrize(
     "comparison",
     [
@@ -32,7 +35,7 @@ OPERATORS: Final = ("<", "<=", "==", "!=", ">", ">=")
         "len(self.inside) {} len(Node)",
         "len(Node) {} len(self.inside | self.waiting)",
         "len(self.inside) {} len(Seat)",
-        "2 * len(self.inside) {} len(Node) + 1",
+        "2 * len(self.inside) {} len(Node)",
         "len(self.inside & self.waiting) {} len(self.waiting)",
         "self.inside {} self.waiting",
     ],
@@ -43,4 +46,4 @@ def test_a_claim_has_the_values_of_the_python_engine(comparison, write):
         for n, operator in enumerate(OPERATORS)
     )
     path = write("room.py", SPEC + "".join(claims))
-    assert load_finite_instance(path, "Room", {"Node": 2, "Seat": 1}).compare_states(6) == 6
+    assert load_finite_instance(path, "Room", {"Node": 2, "Seat": 1}).compare_states(16) == 16

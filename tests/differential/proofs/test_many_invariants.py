@@ -50,6 +50,8 @@ def random_graph(seed: int) -> tuple[str, dict[str, int]]:
 def test_induction_proves_no_invariant_that_a_reachable_state_violates(seed, k, mc, write):
     text, depths = random_graph(seed)
     done = mc(f"prove --k {k} --cross-check off --json", write("graph.py", text))
+    assert done.verdicts.keys() >= {f"avoids{state}" for state in STATES[1:]}
+    assert done.verdicts["avoids1"] == "violated", done.text
     assert done.verdicts["avoids9"] == "holds", done.text
     for name, verdict in done.verdicts.items():
         assert verdict != ("holds" if name in depths else "violated"), text

@@ -67,7 +67,14 @@ def random_actions(rng: Random, *, is_acyclic: bool) -> list[Action]:
         return Action(fairness, {source: rng.choice(later[source]) for source in sources})
 
     # The first keeps most behaviours moving; the rare strong ones starve in some cycles only.
-    kinds = [("weak", 6), (None, 5), (None, 3), ("strong", 1), ("strong", 2), ("weak", 3)]
+    kinds = [
+        ("weak", 5 if is_acyclic else 6),
+        (None, 5),
+        (None, 3),
+        ("strong", 1),
+        ("strong", 2),
+        ("weak", 3),
+    ]
     return [random_action(*kind) for kind in kinds]
 
 
@@ -134,8 +141,7 @@ def test_each_claim_has_the_verdict_of_the_definition(seed, write):
     is_acyclic = seed % 4 == 0
     actions = NESTED_CYCLES if seed == 1 else random_actions(rng, is_acyclic=is_acyclic)
     endings = fair_endings(actions)
-    # Safety checks decide the first two kinds on an acyclic graph.
-    kinds = ["eventually", "leads to", *(() if is_acyclic else ("recurs", "settles")), "both"]
+    kinds = ["eventually", "leads to", "recurs", "settles", "both"]
     claims = {f"claim{n}": random_claim(rng, actions, endings, kinds) for n in range(CLAIMS)}
     text = HEAD
     for number, action in enumerate(actions):
@@ -151,7 +157,7 @@ def test_each_claim_has_the_verdict_of_the_definition(seed, write):
         assert verdicts(result) == expected, text
     if is_acyclic:  # A claim that needs the whole graph would hide what the safety checks say.
         conjunctions = [name for name, (formula, _) in claims.items() if "all_of" in formula]
-        for name in conjunctions[:4]:
+        for name in conjunctions[:5]:
             alone = explore_native(
                 program, Options(properties=frozenset({name})), 1, [OptLevel.NONE]
             )
@@ -211,4 +217,5 @@ def test_symmetry_reduction_changes_no_verdict_about_a_node(seed, write):
     program, options = load_program(write("ring.py", text), "Ring"), Options(keep_going=True)
     reduced = native.explore(program, options, native_options(opt_level=OptLevel.NONE))
     assert reduced.symmetry.group_order == 6
+    assert {*verdicts(reduced).values()} <= {Holds, Violated}
     assert verdicts(reduced) == verdicts(explore(program, options)), text
