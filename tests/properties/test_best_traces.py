@@ -34,10 +34,7 @@ from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result,
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough_except(
-    "test_the_reported_trace_is_the_best_of_all_shortest_ones[2]",
-    "test_the_reported_lasso_of_a_generated_spec_is_the_best",
-)
+pytestmark = pytest.mark.thorough
 
 MAX_TRACES = 3000
 """The most traces to enumerate."""

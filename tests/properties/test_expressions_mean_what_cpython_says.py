@@ -82,7 +82,7 @@ from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import evaluate
 
 pytestmark = [
-    pytest.mark.thorough_except("test_an_expression_has_the_value_of_cpython_or_both_raise"),
+    pytest.mark.thorough,
     pytest.mark.no_cover,  # coverage nearly doubles the time
 ]
 

@@ -380,7 +380,7 @@ def test_a_proof_does_not_assume_a_checked_bound(options: str, write_spec) -> No
     assert exit_code(f"prove {options} --property true") == 0
 
 
-@pytest.mark.thorough_except("N-members0", "N,Node-members4")
+@pytest.mark.thorough_except("N-members0")
 @pytest.mark.parametrize(
     "members",
     [

@@ -122,11 +122,9 @@ PROCESS_ANSWERS = {
     "with_exit_raises_after_return": "commit_is_recorded violated",
     "yield_inside_try": "",
 }
-# Proofs are slow. Unlike `thorough`, this mark keeps them in the run on the newest Python.
+# Unlike `thorough`, this mark keeps them in the run on the newest Python.
 ROWS = [
-    pytest.param(
-        name, command, answer, marks=pytest.mark.mostly_thorough if "prove" in command else ()
-    )
+    pytest.param(name, command, answer, marks=pytest.mark.mostly_thorough)
     for name, command, answer in ANSWERS
 ]
 PROCESS_ROWS = [

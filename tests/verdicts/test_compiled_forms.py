@@ -8,7 +8,7 @@ import pytest
 
 from modelcheck.cli.main import run
 
-pytestmark = pytest.mark.thorough_except("records_and_choices.py-8")
+pytestmark = pytest.mark.thorough
 
 CASES = Path(__file__).parent / "subset"
 NATIVE = ("--engine", "native")

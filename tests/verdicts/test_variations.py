@@ -51,7 +51,7 @@ NEGATIVE = {"+= 1": "-= 3", "<= 300": ">= -5"}
 LARGE = {"+= 1": "+= 200"}
 
 
-@pytest.mark.thorough_except("changes4-options4-False", "changes14-options14-False")
+@pytest.mark.thorough_except("changes14-options14-False")
 @pytest.mark.parametrize(
     ("changes", "options", "is_proved"),
     [

@@ -13,9 +13,7 @@ from modelcheck.cli.main import run
 
 pytestmark = pytest.mark.thorough_except(
     "test_no_handler_sees_a_change_of_a_reversed_deque",
-    "a starred mismatch",
     "a captured lock",
-    "test_the_forms_compile_in_components_actions_and_claims",
     "def f(): yield;yield;f()",
 )
 

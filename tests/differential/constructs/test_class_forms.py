@@ -23,7 +23,6 @@ from modelcheck.source.diagnostic import SpecError
 pytestmark = pytest.mark.thorough_except(
     "mixed list",
     "factories and nested classes",
-    "annotations that are only hints",
     "bound in a second annotation",
     "items = self.nothing()",
     "test_a_parameter_does_not_range_over_a_class_that_validates",

@@ -296,9 +296,7 @@ def obstacles(body: str):
     return raised.value.diagnostics
 
 
-@pytest.mark.thorough_except(
-    "method of the spec", "extend", "collected", "name of a class", "text and bare raise"
-)
+@pytest.mark.thorough_except("method of the spec", "extend", "collected", "text and bare raise")
 @pytest.mark.parametrize("form", COMPILED)
 def test_a_compiled_form_has_the_states_and_verdicts_of_the_python_tier(form):
     assert_agrees(spec_text(COMPILED[form]))

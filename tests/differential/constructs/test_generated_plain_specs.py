@@ -19,11 +19,7 @@ from support.oracles.semantics_comparison import SemanticsComparison
 from modelcheck.compiler.pipeline import lower
 from modelcheck.loader.spec_file import load_spec_file
 
-pytestmark = pytest.mark.thorough_except(
-    "test_the_semantics_agree_on_every_template[0]",
-    "test_the_semantics_agree_on_every_template[1]",
-    "test_the_engines_agree_on_mixed_templates",
-)
+pytestmark = pytest.mark.thorough_except("test_the_engines_agree_on_mixed_templates")
 
 SEED: Final = 0
 COVERING: Final = covering_plain_specs(RandomSource(seeded_randint(SEED, 0)), 3)

@@ -178,10 +178,7 @@ def test_an_action_takes_the_members_of_its_shape(name, command, write, capsys):
 
 
 @pytest.mark.thorough_except(
-    "unbounded-prove",
-    "long_tuple-bmc --max-depth 2 --keep-going",
-    "classes-prove",
-    "dict_keys-bmc --max-depth 2 --keep-going",
+    "long_tuple-bmc --max-depth 2 --keep-going", "dict_keys-bmc --max-depth 2 --keep-going"
 )
 @pytest.mark.parametrize("command", ["bmc --max-depth 2 --keep-going", "prove"])
 @pytest.mark.parametrize("name", ENCODED)

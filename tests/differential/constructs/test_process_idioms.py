@@ -10,9 +10,7 @@ import pytest
 
 from modelcheck.cli.main import run
 
-pytestmark = pytest.mark.thorough_except(
-    "a manager that does not", "test_no_handler_sees_an_ordered_dict_change_its_size"
-)
+pytestmark = pytest.mark.thorough_except("test_no_handler_sees_an_ordered_dict_change_its_size")
 
 HEADER = """\
 from collections import deque

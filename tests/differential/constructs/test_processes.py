@@ -121,13 +121,13 @@ def test_the_generated_programs_contain_each_construct() -> None:
     assert [each for each in CONSTRUCTS if not re.search(each, text)] == []
 
 
-@pytest.mark.thorough_except("6")
+@pytest.mark.thorough
 @pytest.mark.parametrize("number", range(fuzz_spec_count(12)))
 def test_a_generated_program_agrees_with_its_generators(number: int) -> None:
     compare(number, natively=number % 5 == 0)
 
 
-@pytest.mark.thorough_except("1", "4", "9", "18")
+@pytest.mark.thorough_except("1", "9", "18")
 @pytest.mark.parametrize("number", range(fuzz_spec_count(20)))
 def test_a_generated_program_with_exceptions_has_the_steps_of_its_generators(number: int) -> None:
     text = random_unwinding_program(RandomSource(seeded_randint(1, number)))

@@ -167,7 +167,7 @@ def test_the_interpreter_takes_the_steps_of_cpython(group: str, tmp_path: Path) 
     assert (comparison.compare_states().errors > 0) == (group == "errors")
 
 
-@pytest.mark.thorough_except("items")
+@pytest.mark.thorough
 @pytest.mark.parametrize("group", FORMS)
 def test_compiled_code_and_the_solver_take_the_same_steps(group: str, tmp_path: Path) -> None:
     spec = lower_forms(FORMS[group], tmp_path)

@@ -25,7 +25,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough_except("keys", "errors")
+pytestmark = pytest.mark.thorough_except("keys")
 
 HEADER: Final = """\
 from dataclasses import InitVar, dataclass, replace

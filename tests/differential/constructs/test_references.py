@@ -37,9 +37,7 @@ from modelcheck.semantics.interpreter.transition_system import successors
 from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough_except(
-    "bodies6", "bodies7", "helpers", "temporary lists", "compared keys", "sequencer-632"
-)
+pytestmark = pytest.mark.thorough_except("bodies6", "bodies7")
 
 COMPILED: Final = {
     "records": [

@@ -153,7 +153,7 @@ def assert_agrees(text: str) -> None:
     assert len(states) == check(text).statistics.distinct, text
 
 
-@pytest.mark.thorough_except("a receiver")
+@pytest.mark.thorough
 @pytest.mark.parametrize("form", COMPILED)
 def test_a_held_object_is_compiled(form):
     assert_agrees(spec_text(*COMPILED[form]))
@@ -285,7 +285,7 @@ def test_the_name_of_a_reference_determines_its_place(steps, keys, text):
         assert format_value(Record(name, ("key",) * len(keys), keys)) == text
 
 
-@pytest.mark.thorough_except("an optional")
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", COMPILED)
 def test_the_saved_frames_match_those_of_the_python_tier(name, tmp_path):
     spec, report = tmp_path / "spec.py", tmp_path / "report.json"

@@ -203,7 +203,7 @@ def test_a_comparison_of_dict_items_is_left_to_the_python_tier(write: Write) -> 
     assert (result.verdict, result.figures.distinct) == ("holds", 3)
 
 
-@pytest.mark.thorough_except("0 <= self.number < LAST-search")
+@pytest.mark.thorough
 @pytest.mark.parametrize("proved", ["", 'proved = ["never_bad"]'], ids=["search", "proof"])
 @pytest.mark.parametrize("guard", ["self.number != LAST", "0 <= self.number < LAST"])
 def test_the_gate_grows_a_table_and_proves_a_claim_only_if_no_lookup_misses(

@@ -20,7 +20,7 @@ from modelcheck.runner.spec_loading import build_program
 from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough_except(
-    "isis", "test_generated_operations_on_entries_have_the_same_transitions_without_views[2]"
+    "test_generated_operations_on_entries_have_the_same_transitions_without_views[2]"
 )
 
 STATES: Final = 3000 if IS_FUZZING else 80

@@ -34,7 +34,6 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Re
 pytestmark = pytest.mark.thorough_except(
     "test_a_limit_in_a_widening_is_explained",
     "hidden_deadlocks.py-Safe",
-    "test_widening_keeps_symmetry_hits_and_excluded_states",
     "test_a_lost_node_without_a_store_is_inconclusive",
 )
 

@@ -32,7 +32,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.drivers.simulation import simulate
 from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
-pytestmark = pytest.mark.thorough_except("Replication-5", "Replication")
+pytestmark = pytest.mark.thorough_except("Replication")
 
 MESSAGES: Final = Path(__file__).parents[1] / "specs/many/messages.py"
 NESTED: Final = MESSAGES.with_name("nested.py")

@@ -23,7 +23,7 @@ SAMPLE_SIZE, VARIANT_SAMPLE_SIZE = (POOL_SIZE, VARIANT_POOL_SIZE) if IS_FUZZING 
 every_spec = pytest.mark.parametrize("path", SPECS, ids=[path.stem for path in SPECS])
 
 
-@pytest.mark.thorough_except("broadcast_layers", "tendermint")
+@pytest.mark.thorough
 @every_spec
 def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
     explored = SemanticsComparison(cached_state_space(path, main_spec_name(path))).compare_states(
@@ -33,9 +33,7 @@ def test_the_three_semantics_agree_on_a_spec(path: Path) -> None:
     assert explored.steps > 0
 
 
-@pytest.mark.thorough_except(
-    "echo_broadcast", "causal_refinement", "condition_variable", "fifo_refinement"
-)
+@pytest.mark.thorough_except("fifo_refinement")
 @every_spec
 def test_the_three_semantics_agree_on_what_variants_change(path: Path) -> None:
     base = lower_cached_spec(path, main_spec_name(path)).module

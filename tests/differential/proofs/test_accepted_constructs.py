@@ -120,7 +120,7 @@ def test_a_true_claim_is_proved(name: str, tmp_path: Path) -> None:
     assert proved_for_all(write_spec(tmp_path, TRUE_CLAIMS[name])) == {"claim", "evaluation"}
 
 
-@pytest.mark.thorough_except("count_of_values")
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", TRUE_CLAIMS)
 def test_a_proof_passes_the_cross_check_and_the_recheck(name: str, tmp_path: Path) -> None:
     spec, proof = str(write_spec(tmp_path, TRUE_CLAIMS[name])), str(tmp_path / "proof.json")

@@ -31,8 +31,7 @@ from modelcheck.runner.spec_loading import (
 from modelcheck.semantics.results.verdict import Holds, Limits, Result, Verdict, Violated
 
 pytestmark = pytest.mark.thorough_except(
-    "test_evaluation_is_proved_for_all_sizes_only_if_a_step_claim_never_raises[0]",
-    "test_bmc_reports_the_same_exceptions_as_the_python_engine[final_states]",
+    "test_bmc_reports_the_same_exceptions_as_the_python_engine[final_states]"
 )
 
 HEAD: Final = '''

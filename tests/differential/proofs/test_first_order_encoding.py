@@ -23,9 +23,6 @@ from modelcheck.semantics.results.verdict import Limits, Violated
 pytestmark = pytest.mark.thorough_except(
     "test_the_transition_relation_of_a_known_trap_matches_the_python_engine[constant_keys_out_of_bounds]",
     "test_the_transition_relation_of_a_known_trap_matches_the_python_engine[max_of_missing_keys]",
-    "test_the_transition_relation_of_a_generated_spec_matches_the_python_engine[2]",
-    "test_a_violated_claim_is_not_proved[subsets_of_records_out_of_bounds]",
-    "test_a_violated_claim_is_not_proved[lookup_before_a_choice_without_options]",
 )
 
 SPEC: Final = """

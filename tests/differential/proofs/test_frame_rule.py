@@ -46,8 +46,6 @@ from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.source.diagnostic import ConfigError
 
 pytestmark = pytest.mark.thorough_except(
-    "in bulk",
-    "test_sorts_of_any_size_skip_the_solver_but_keep_every_obligation",
     "test_every_way_of_reading_and_writing_is_seen",
     "test_the_solver_confirms_the_frame_rule_on_generated_specs[2]",
 )

@@ -137,7 +137,7 @@ def test_the_rewritten_action_has_the_steps_of_the_original(body, write_spec):
         assert outcomes(normal_successors(rewritten, state)) == outcomes(successors(module, state))
 
 
-@pytest.mark.thorough_except("body10")
+@pytest.mark.thorough
 @pytest.mark.parametrize("body", ELIMINATED)
 def test_the_formulas_have_the_steps_of_the_python_engine(body, write_spec):
     instance = load_finite_instance(write_spec(body), None, {"P": 2}, eliminate_loops)

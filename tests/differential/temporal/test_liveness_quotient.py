@@ -44,7 +44,6 @@ from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Ve
 
 pytestmark = pytest.mark.thorough_except(
     "test_an_error_in_a_permuted_state_is_reported",
-    "test_strong_fairness_serves_each_of_twenty_processes",
     "self-loop",
     "test_fairness_follows_an_element_around_a_self_loop",
 )

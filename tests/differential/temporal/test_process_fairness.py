@@ -23,7 +23,6 @@ from modelcheck.runner.drivers import native
 from modelcheck.semantics.results.verdict import Holds, Violated
 
 pytestmark = pytest.mark.thorough_except(
-    "test_the_engines_agree_with_a_toggling_bit[1]",
     "test_bmc_counts_spins[retry]",
     "test_bmc_counts_spins[strong_poll]",
     "test_bmc_counts_spins[flag_stays]",

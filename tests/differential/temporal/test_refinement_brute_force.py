@@ -19,8 +19,7 @@ from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.semantics.results.verdict import Result, Violated
 
 pytestmark = pytest.mark.thorough_except(
-    "test_the_native_engine_agrees_with_the_python_engine[2-1-5-1-1-3-True]",
-    "test_the_native_engine_agrees_with_the_python_engine[2-1-5-2-1-3-True]",
+    "test_the_native_engine_agrees_with_the_python_engine[2-1-5-2-1-3-True]"
 )
 
 LINE = '''

@@ -14,7 +14,7 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import Holds
 
 pytestmark = pytest.mark.thorough_except(
-    "(False, False)-Engine.NATIVE", "(False, False)-Engine.PYTHON", "(True, False)-Engine.PYTHON"
+    "(False, False)-Engine.PYTHON", "(True, False)-Engine.PYTHON"
 )
 
 OWNERS = (0, 0, 1)
