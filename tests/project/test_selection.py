@@ -52,13 +52,12 @@ import json, pathlib, pytest
 from support.selection import is_selected
 
 @pytest.hookimpl(tryfirst=True)  # before the files become groups
-def pytest_collection_modifyitems(session, items):
+def pytest_collection_modifyitems(items):
     def runs_of(item):
         shares = [share for share in {shares} if is_selected(item, [share])]
         return shares if item.get_closest_marker("thorough") else ["quick", *shares]
 
-    root = str(session.config.rootpath)
-    runs = [(item.nodeid.replace(root, ""), runs_of(item)) for item in items]
+    runs = [(item.nodeid, runs_of(item)) for item in items]
     pathlib.Path(__file__).with_name("runs.json").write_text(json.dumps(runs))
 """
 
@@ -183,4 +182,5 @@ def test_each_test_of_the_suite_is_in_one_run_and_the_same_in_another_checkout(t
     shutil.copytree(
         ROOT, other, ignore=shutil.ignore_patterns(".venv*", ".git", ".*cache", "build")
     )
-    assert sorted(collect(other, "2")) == sorted(runs)
+    here, there = ({(test, run) for test, (run,) in found} for found in (runs, collect(other, "2")))
+    assert sorted(here ^ there) == [], "give these cases an id that has no absolute path"

@@ -44,12 +44,12 @@ def parse_share(text: str) -> str:
 
 
 def share_of(item: pytest.Item) -> str:
-    """Return the share of a thorough test, which is the same in every checkout."""
+    """Return the share of a thorough test. Its id must not depend on the checkout's path."""
     if item.nodeid.startswith(CORE_PATHS):
         return CORE
     if item.nodeid in _PINNED:
         return _PINNED[item.nodeid]
-    key = _group_of(item) or item.nodeid.replace(str(item.config.rootpath), "")
+    key = _group_of(item) or item.nodeid
     return str(crc32(key.encode()) % SHARE_COUNT)
 
 

@@ -72,7 +72,12 @@ def test_the_page_needs_no_network() -> None:
     [
         ("check room.py", 0, "Holds:"),
         ("check room.py --max-depth 0", 20, "Inconclusive:"),
-        (f"check {SPECS / 'bracha_broadcast.py'} -p N=3", 10, "enough_processes is false"),
+        pytest.param(
+            f"check {SPECS / 'bracha_broadcast.py'} -p N=3",
+            10,
+            "enough_processes is false",
+            id="false assumption",
+        ),
         ("check none.py", 2, "no verdict (refused)"),
         ("bmc room.py::Bright --max-depth 3", 12, "Violated:"),
         ("prove room.py", 0, "by induction over 1 step"),
@@ -148,7 +153,9 @@ def test_stepping_past_the_end_of_a_lasso_returns_to_the_loop_start(browser_tab:
     ("words", "code"),
     [
         ("check hostile.py::Bright -p Lamp=8", 12),
-        (f"check {SPECS / 'virtual_synchrony.py'}::AcceptFromExcluded", 12),
+        pytest.param(
+            f"check {SPECS / 'virtual_synchrony.py'}::AcceptFromExcluded", 12, id="library spec"
+        ),
         ("sweep room.py -p Lamp=1..6", 0),
     ],
 )

@@ -230,8 +230,10 @@ def test_the_whole_graph_has_the_published_number_of_states(
         ("s.py::Work", "mode[Node2],last"),
         ("s.py::Work", "mode"),
         ("s.py::Bounded", "is_odd"),
-        (f"{LIBRARY}/two_phase_commit.py::LateAbort", "rm"),
-        (f"{LIBRARY}/isis.py::WithoutTieBreak", "phase[Message2]"),
+        pytest.param(f"{LIBRARY}/two_phase_commit.py::LateAbort", "rm", id="LateAbort"),
+        pytest.param(
+            f"{LIBRARY}/isis.py::WithoutTieBreak", "phase[Message2]", id="WithoutTieBreak"
+        ),
     ],
 )
 def test_the_native_projection_with_symmetry_equals_that_of_cpython(
