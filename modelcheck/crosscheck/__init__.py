@@ -12,6 +12,7 @@ sequence.  It imports only `modelcheck.lang`.  Read it in this order:
     interface    what an engine must offer, and what is reported
     arguments    candidate arguments that do not come from the engine
     lockstep     walks beside an engine, and the replay of its traces
+    paths        whole paths, for a process in which no other step has run
     compiled     compiled code against the class, on single states
     sampling     which steps are walked, and their lookup in the visited set
     fair_cycles  liveness, decided again on a graph that was walked completely

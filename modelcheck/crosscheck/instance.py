@@ -105,6 +105,12 @@ class Call:
         return self.is_enabled and self.error is None
 
     @property
+    def has_equal_options(self) -> bool:
+        """Whether another option had the value of a pick."""
+        offers = zip(self.move.choices, self.options, strict=True)
+        return any(Pick(value, 1) in options for value, options in offers)
+
+    @property
     def may_have_wrong_object(self) -> bool:
         """Whether it may be disabled, or have raised, only because of a wrong guess."""
         return self.is_guess and not self.has_completed
@@ -269,10 +275,10 @@ class LiveInstance:
     touched a generator, which an exception ends, it is undone by replaying the moves.
     """
 
-    def __init__(self, module: LiveModule) -> None:
-        # A default that cannot be copied is used up, so each instance executes the file again.
+    def __init__(self, module: LiveModule, *, is_first: bool = False) -> None:
+        # A default that cannot be copied is used up, so later instances execute the file again.
         used_up = module.uncopyable_defaults
-        self.module = module = LiveModule(module.spec) if used_up else module
+        self.module = module = LiveModule(module.spec) if used_up and not is_first else module
         self.root = object.__new__(module.cls)
         for name in used_up:
             object.__setattr__(self.root, name, getattr(module.cls, name))

@@ -22,7 +22,6 @@ from modelcheck.crosscheck.instance import (
     LiveInstance,
     LiveModule,
     Move,
-    Pick,
     Undecidable,
 )
 from modelcheck.crosscheck.interface import (
@@ -335,9 +334,7 @@ class CrossChecker:
         """Return whether a claim is hit, or `None` if that is unknown; and the binding or error."""
         domains = self.engine.domains(name)
         is_complete = domains is not None and prod(map(len, domains)) <= MAX_BINDINGS
-        bindings = [*product(*domains or ())] if is_complete else []
-        if domains is not None and not is_complete:
-            bindings = [tuple(map(self._random.choice, domains)) for _ in range(MAX_BINDINGS)]
+        bindings = [] if domains is None else sample_bindings(domains, self._random)
         is_listed = is_complete and self._guesser.is_unguarded(live, name)
         guesses = [] if is_listed else self._guesser.guess(live, name, _GUESSES)
         for arguments in (*bindings, *guesses):
@@ -368,6 +365,13 @@ class CrossChecker:
             raise Found(Violation(moves, "deadlock"))
 
 
+def sample_bindings(domains: Sequence[Sequence[Plain]], random: Random) -> list[tuple[Plain, ...]]:
+    """Return all bindings of a claim, or `MAX_BINDINGS` random ones if it has more."""
+    if prod(map(len, domains)) <= MAX_BINDINGS:
+        return [*product(*domains)]
+    return [tuple(map(random.choice, domains)) for _ in range(MAX_BINDINGS)]
+
+
 def replay(
     module: LiveModule, trace: Sequence[EngineStep], claim: str | None, arguments: tuple[Plain, ...]
 ) -> Difference | None:
@@ -377,28 +381,46 @@ def replay(
     """
     live, is_certain = LiveInstance(module), True
     for expected in trace:
-        moves, move = [*live.moves], expected.move
-        live, call, step = _match([(live, live.call(move))], [expected], tuple, is_exact=True)
-        if step is None:
-            attempts = module.attempts(moves, move)
-            live, call, step = _match(attempts, [expected], tuple, is_exact=False)
+        moves = [*live.moves]
+        live, call, step = repeat_step(live, expected)
         if step is None:
             difference = _mismatch(moves, live, call, [expected], tuple)
             is_certain &= not call.may_have_wrong_object
             break
         # Options that look alike may differ in what values do not show, and matter only later.
-        values = call.move.choices
-        offers = zip(values, call.options, strict=True)
-        is_certain &= all(Pick(value, 1) not in options for value, options in offers)
-        is_certain &= call.is_guess or Counter(values) == Counter(move.choices)
+        is_certain &= not call.has_equal_options
+        is_certain &= call.is_guess or Counter(call.move.choices) == Counter(expected.move.choices)
     else:
-        difference = None if claim is None else _compare_end(live, claim, arguments)
+        difference = None if claim is None else compare_end(live, claim, arguments)
     if difference is not None and not is_certain:
         raise Undecidable
     return difference
 
 
-def _compare_end(live: LiveInstance, claim: str, arguments: tuple[Plain, ...]) -> Difference | None:
+def repeat_step(
+    live: LiveInstance, expected: EngineStep
+) -> tuple[LiveInstance, Call, EngineStep | None]:
+    """Make a step whose target is fields, if need be on a new instance and with other choices.
+
+    Return the instance, its call, and the step if the call matches it.  Raises: `Undecidable`.
+    """
+    moves, move = [*live.moves], expected.move
+    live, call, step = _match([(live, live.call(move))], [expected], tuple, is_exact=True)
+    if step is not None:
+        return live, call, step
+    return _match(live.module.attempts(moves, move), [expected], tuple, is_exact=False)
+
+
+def compare_step(
+    moves: Sequence[Move], live: LiveInstance, call: Call, expected: EngineStep
+) -> Difference | None:
+    """Return how the call after `moves` differs from a step whose target is fields."""
+    is_same = any(_equal_steps(live, call, [expected], tuple))
+    return None if is_same else _mismatch(moves, live, call, [expected], tuple)
+
+
+def compare_end(live: LiveInstance, claim: str, arguments: tuple[Plain, ...]) -> Difference | None:
+    """Return why the instance does not violate a claim or reach a cover.  Raises: `Undecidable`."""
     moves, marks = tuple(live.moves), live.marks()
     if claim == "deadlock":
         guesser = ArgumentGuesser(Random(0))  # noqa: S311  # for a reproducible sample

@@ -24,6 +24,7 @@ import time
 import traceback
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
+from contextvars import ContextVar
 from functools import partial
 from itertools import takewhile
 from multiprocessing.connection import Pipe, wait
@@ -57,6 +58,8 @@ _OVERRUNS: Final = {
     Overrun.MEMORY: "did not stop at the memory limit",
     Overrun.INTERRUPTED: "did not stop after Ctrl-C",
 }
+
+_START_ENVIRONMENT: Final = ContextVar[Mapping[str, str]]("start_environment")
 
 _BOOTSTRAP: Final = """
 import sys
@@ -148,12 +151,14 @@ class Child(Generic[_T]):
         *,
         is_interruptible: bool = True,
         output: IO[bytes] | None = None,
+        environment: Mapping[str, str] | None = None,
     ) -> None:
         """Start the child.
 
         An interruptible child receives the parent's Ctrl-C, so that it can send a partial result.
         Any other ignores it, and the parent raises `KeyboardInterrupt` as usual.
         With `output`, the child is always spawned, has no standard input, and prints to that file.
+        It then has the `environment`, by default this process's.
         Raises: `KeyboardInterrupt` after an earlier Ctrl-C; `OSError` if no process can start.
         """
         interrupts.current_latch().raise_if_interrupted()
@@ -172,7 +177,7 @@ class Child(Generic[_T]):
                 self._process = _ForkedProcess(partial(self._forked_main, child_end, work))
             else:
                 task = pickle.dumps((work, is_interruptible))
-                self._process = _spawn(child_end, output)
+                self._process = _spawn(child_end, output, environment)
                 with suppress(OSError):  # `results` reports a child that is dead already.
                     self.connection.send((sys.path, sys.argv))
                     self.connection.send((os.getpid(), task))
@@ -373,6 +378,11 @@ def _yield_result(
     yield function(*arguments)
 
 
+def start_environment() -> Mapping[str, str]:
+    """Return the environment with which this child began; in any other process, the current one."""
+    return _START_ENVIRONMENT.get(None) or dict(os.environ)
+
+
 def can_fork() -> bool:
     """Return whether forking is safe: another thread might hold a lock that the child needs."""
     # `threading` does not know about threads from `start_daemon_thread`.
@@ -445,16 +455,18 @@ class _ForkedProcess:
         return self._exit_code
 
 
-def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Popen[bytes]:
+def _spawn(
+    connection: _Connection, output: IO[bytes] | None, environment: Mapping[str, str] | None
+) -> subprocess.Popen[bytes]:
     """Start a new interpreter; unlike `multiprocessing`, do not run the caller's script in it."""
     handle = connection.fileno()
-    options: dict[str, Any] = {"pass_fds": [handle]}
+    options: dict[str, Any] = {"pass_fds": [handle], "env": environment}
     python = sys.executable
     if sys.platform == "win32":
         os.set_handle_inheritable(handle, True)
         startup = subprocess.STARTUPINFO(lpAttributeList={"handle_list": [handle]})
         options = {"startupinfo": startup, "stdin": 0, "stdout": 1, "stderr": 2}
-        python, options["env"] = without_launcher()
+        python, options["env"] = without_launcher(environment)
     if output is not None:
         options |= {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
     # With -P, no file in the working directory shadows a standard module.
@@ -462,7 +474,9 @@ def _spawn(connection: _Connection, output: IO[bytes] | None) -> subprocess.Pope
     return subprocess.Popen(command, **options)  # noqa: S603  # our own code
 
 
-def without_launcher() -> tuple[str, dict[str, str] | None]:
+def without_launcher(
+    environment: Mapping[str, str] | None = None,
+) -> tuple[str, Mapping[str, str] | None]:
     """Return the real interpreter, and the variables that keep it in this virtual environment.
 
     On Windows, the environment's `python.exe` starts the interpreter as another process, whose
@@ -470,8 +484,8 @@ def without_launcher() -> tuple[str, dict[str, str] | None]:
     """
     base = getattr(sys, "_base_executable", sys.executable)
     if base == sys.executable:
-        return base, None
-    return base, {**os.environ, "__PYVENV_LAUNCHER__": sys.executable}
+        return base, environment
+    return base, {**(environment or os.environ), "__PYVENV_LAUNCHER__": sys.executable}
 
 
 def spawned_main(parent: _Connection) -> NoReturn:
@@ -517,6 +531,7 @@ def _child_main(parent: _Connection, work: Work[object], is_interruptible: bool)
     try:
         signal.signal(signal.SIGINT, signal.SIG_IGN if is_ignored else latch)
         SUPERVISION.set(Supervision(send))
+        _START_ENVIRONMENT.set(start_environment())
         if _DUMP_SIGNAL is not None:
             faulthandler.register(_DUMP_SIGNAL, parent.fileno(), all_threads=False)
         tune_runtime()

@@ -10,7 +10,7 @@ import traceback
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field, replace
 from enum import Enum
-from functools import cached_property
+from functools import cached_property, partial
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
 from traceback import FrameSummary
@@ -104,6 +104,8 @@ class ExecutedModule:
     external: Mapping[str, Mapping[str, object]] = field(repr=False)
     run_instrumented: Callable[[Instrumentation], ExecutedModule] = field(repr=False)
     """Executes the file again, with the same parameters."""
+    compile_instrumented: Callable[[Instrumentation], dict[str, CodeType]] = field(repr=False)
+    """Returns the code that would run, by module name, beginning with the file's own."""
 
     def find_user_module(self, name: str) -> UserModule | None:
         """Return an imported user module, or `None` for a component or an unreadable one."""
@@ -152,7 +154,7 @@ class ModuleRunner:
         Raises: `SpecError` if that fails or takes longer than `limit_s` seconds.
         """
         with parser.reporting_deep_nesting(self.source):
-            code = self._compile(values)
+            code = self._compile(values, self.instrumentation)
         module = empty_module(self.name, self.path)
         vars(module).update(self.instrumentation.globals)
         linecache.checkcache(str(self.path))
@@ -187,10 +189,23 @@ class ModuleRunner:
             imported,
             external,
             lambda other: replace(self, instrumentation=other).run(values, limit_s),
+            partial(self._compile_all, values, modules),
         )
 
-    def _compile(self, values: Mapping[str, parameters.LiteralValue] | None) -> CodeType:
-        rewrite, expands = self.instrumentation.rewrite, self.instrumentation.expands
+    def _compile_all(
+        self,
+        values: Mapping[str, parameters.LiteralValue] | None,
+        modules: Mapping[str, ModuleType],
+        instrumentation: Instrumentation,
+    ) -> dict[str, CodeType]:
+        overrides = {**self.module_overrides, **history_overrides(self.history_settings)}
+        codes = import_hooks.compile_modules(modules, self.path.parent, overrides, instrumentation)
+        return {self.name: self._compile(values, instrumentation), **codes}
+
+    def _compile(
+        self, values: Mapping[str, parameters.LiteralValue] | None, instrumentation: Instrumentation
+    ) -> CodeType:
+        rewrite, expands = instrumentation.rewrite, instrumentation.expands
         if values is None and not reads_user_modules(self.source):
             return cached_code(self.source, str(self.path), rewrite, expands=expands)
         tree = parse_expanded(self.source, self.tree) if expands else parser.parse(self.source)

@@ -307,22 +307,24 @@ class _UserModuleFinder(MetaPathFinder):
         _notify_observer(fullname, path, spec)
         if spec is None or not isinstance(spec.loader, SourceFileLoader):
             return None
-        name, file, values = spec.loader.name, spec.loader.path, self._overrides.get(fullname)
-        earlier = self._earlier.get(fullname)
-        is_checker = fullname.startswith("modelcheck.")  # It may be under the spec's folder.
+        spec.loader = self.loader_for(fullname, spec.loader.path)
+        return None if spec.loader is None else spec
+
+    def loader_for(self, name: str, file: str) -> SourceFileLoader | None:
+        """Return our loader for a source file, or `None` if it is not the user's."""
+        values, earlier = self._overrides.get(name), self._earlier.get(name)
+        is_checker = name.startswith("modelcheck.")  # It may be under the spec's folder.
         if (
-            user_modules.is_component_module(fullname)
+            user_modules.is_component_module(name)
             or values is not None
             or (user_modules.is_in_folder(self._folder, file) and not is_checker)
         ):
-            spec.loader = _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
-        elif not user_modules.is_user_module(fullname, file):
+            return _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
+        if not user_modules.is_user_module(name, file):
             return None
-        elif (external := self._instrumentation.external) is not None:
-            spec.loader = _RewritingLoader(name, file, earlier, {}, external)
-        else:
-            spec.loader = _UserModuleLoader(name, file, earlier)
-        return spec
+        if (external := self._instrumentation.external) is not None:
+            return _RewritingLoader(name, file, earlier, {}, external)
+        return _UserModuleLoader(name, file, earlier)
 
     def _find_installed(self, fullname: str, path: Sequence[str] | None) -> ModuleSpec | None:
         """Try the other finders, such as that of an editable install."""
@@ -389,6 +391,22 @@ class _RewritingLoader(_UserModuleLoader):
         vars(module).update(self._instrumentation.globals)
         with canonical_iteration.ImportSemantics():
             super().exec_module(module)
+
+
+def compile_modules(
+    modules: Mapping[str, ModuleType],
+    folder: Path,
+    overrides: ParameterOverrides,
+    instrumentation: canonical_iteration.Instrumentation,
+) -> dict[str, CodeType]:
+    """Return the code with which `run_module` would replace that of `modules`, by name."""
+    finder, codes = _UserModuleFinder(folder, overrides, {}, instrumentation), {}
+    for name, module in modules.items():
+        if isinstance(loader := getattr(module, "__loader__", None), SourceFileLoader):
+            loader = finder.loader_for(name, loader.path)
+        if isinstance(loader, _RewritingLoader):
+            codes[name] = loader.get_code(name)
+    return codes
 
 
 def precompile_components(rewrite: _Rewrite) -> None:

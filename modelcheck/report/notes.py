@@ -375,6 +375,8 @@ def _counts_json(counts: Statistics | None) -> Json:
 # --- Format the cross-check against CPython, for the text and JSON reports.
 
 _REPORT_IT = "unless the spec is not deterministic, this is a bug in modelcheck: please report it"
+_HIDDEN_STATE = "something outside the fields keeps state, such as a library's global"
+_RESET_IT = "move that state into a field, or replace it with `patch` in each step"
 
 
 def cross_check_rows(
@@ -386,8 +388,15 @@ def cross_check_rows(
     if check.disagreement is not None:
         yield from _disagreement_rows(check.disagreement)
     elif check.refuted is not None:
-        yield "sampled", _missed_text(check.refuted)
-        yield "help", _REPORT_IT
+        yield "sampled", _missed_text(check)
+        if check.refuting_seed is None:
+            yield "help", _REPORT_IT
+        else:
+            yield "cause", f"{_HIDDEN_STATE}, or the order of a set matters"
+            yield (
+                "help",
+                f"search with PYTHONHASHSEED={check.refuting_seed}; if that holds, {_RESET_IT}",
+            )
     elif check.steps or check.is_sampled:
         states = f" and {count_text(check.stored_states, 'state')}" if check.stored_states else ""
         steps = count_text(check.steps, "step")
@@ -410,6 +419,17 @@ def cross_check_rows(
             yield "", f"liveness not decided again: {', '.join(tour.left_out)}{advice}"
         if check.is_expanded:
             yield "", "processes ran as actions, not as generators: their file runs only once"
+        if (new := check.new_interpreter) and new.paths:
+            seeds = f"hash seed{'s' if len(new.hash_seeds) > 1 else ''}"
+            seeds += f" {', '.join(map(str, new.hash_seeds))}"
+            yield "", f"in a new interpreter: {count_text(new.paths, 'path')}, with {seeds}"
+    if gap := _replay_gap_text(check):
+        yield "" if check.is_sampled else "replay", escape_controls(gap)
+
+
+def _replay_gap_text(check: CrossCheck) -> str | None:
+    gap = check.new_interpreter and check.new_interpreter.gap
+    return gap and f"not all was compared in a new interpreter: {gap}"
 
 
 def _tour_text(tour: Tour) -> str:
@@ -427,7 +447,9 @@ def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
             yield "" if number else label, escape_controls(line)
     yield "checker", escape_controls(found.checker)
     yield "CPython", escape_controls(found.python)
-    yield "help", _REPORT_IT
+    if found.is_in_new_interpreter:
+        yield "cause", _HIDDEN_STATE
+    yield "help", _RESET_IT if found.is_in_new_interpreter else _REPORT_IT
 
 
 def cross_check_notes(*results: Result | None) -> Iterator[str]:
@@ -445,12 +467,14 @@ def cross_check_gap_notes(spec: str, check: CrossCheck) -> Iterator[str]:
         yield f"{subject} compared {_tour_text(check.tour)}"
     if check.uncompared_fields:
         yield f"{subject} did not compare these fields: {', '.join(check.uncompared_fields)}"
+    if gap := _replay_gap_text(check):
+        yield escape_controls(f"in {subject}, {gap}")
 
 
 def cross_check_note(check: CrossCheck) -> str | None:
     """Return a failed cross-check as one line."""
     if check.refuted is not None:
-        return _missed_text(check.refuted)
+        return _missed_text(check)
     if (found := check.disagreement) is None:
         return None
     where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
@@ -458,13 +482,16 @@ def cross_check_note(check: CrossCheck) -> str | None:
     return escape_controls(f"{where}, {_summary(found)}; {sides}")
 
 
-def _missed_text(claim: str) -> str:
-    return f"plain CPython violates `{claim}`, which the checker itself missed"
+def _missed_text(check: CrossCheck) -> str:
+    if check.refuting_seed is not None:
+        return f"a new interpreter violates `{check.refuted}`, although the search did not"
+    return f"plain CPython violates `{check.refuted}`, which the checker itself missed"
 
 
 def _summary(found: Disagreement) -> str:
     place = f"{found.span.path}:{found.span.line}"
-    return f"the checker and plain CPython disagree on {found.subject} ({place})"
+    other = "a new interpreter" if found.is_in_new_interpreter else "plain CPython"
+    return f"the checker and {other} disagree on {found.subject} ({place})"
 
 
 def _branches_json(branches: BranchCount) -> dict[str, Json]:
@@ -477,6 +504,22 @@ def _tour_json(tour: Tour) -> dict[str, Json]:
         "known": tour.known,
         "complete": tour.is_complete,
         "up_to_symmetry": tour.is_reduced,
+    }
+
+
+def _new_interpreter_json(check: CrossCheck) -> dict[str, Json]:
+    if (new := check.new_interpreter) is None:
+        return {}
+    is_different = check.disagreement is not None and check.disagreement.is_in_new_interpreter
+    return {
+        "new_interpreter": {
+            "traces": new.traces,
+            "paths": new.paths,
+            "steps": new.steps,
+            "hash_seeds": [*new.hash_seeds],
+            "differs": is_different or check.refuting_seed is not None,
+            "gap": new.gap,
+        }
     }
 
 
@@ -508,6 +551,7 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             **({"liveness": [*check.liveness]} if check.liveness else {}),
             **({"uncompared": [*check.uncompared_fields]} if check.uncompared_fields else {}),
             **({"expanded": True} if check.is_expanded else {}),
+            **_new_interpreter_json(check),
         }
     }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import io
 import logging
 import sys
@@ -12,10 +13,12 @@ from functools import cached_property
 from itertools import islice
 from math import inf, prod
 from os.path import realpath
+from random import Random
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.crosscheck import instance, lockstep, processes
+from modelcheck.crosscheck import instance, lockstep, processes, rules
 from modelcheck.crosscheck.interface import Difference, EngineStep, Verdicts, Violation
+from modelcheck.crosscheck.paths import Goal, Invariant, Path
 from modelcheck.crosscheck.sampling import Budget, Sampler
 from modelcheck.crosscheck.values import are_same, format_plain
 from modelcheck.engines.options import ALL_TRANSITIONS
@@ -43,18 +46,21 @@ from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
-    import ast
     from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 
+    from modelcheck.compiler.loaded_spec import LoadedSpec
     from modelcheck.crosscheck.rules import Namespace
     from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Parameter
     from modelcheck.ir.types import Type
     from modelcheck.ir.values import Value
+    from modelcheck.lang.processes import ProcessLayout
     from modelcheck.limits import ProgressObserver
     from modelcheck.loader.execution import ExecutedModule
+    from modelcheck.loader.spec_file import LoadedFile
     from modelcheck.runner.drivers.searched import Searched
+    from modelcheck.runner.new_interpreter.replay import Replayer
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.results.verdict import Result
 
@@ -76,6 +82,14 @@ _TOUR_RUNS: Final = 30_000
 """In a small model, an action may instead run this often in all states together."""
 _STEPS_PER_STORED_STATE: Final = 12
 _MAX_WALK_LENGTH: Final = 400
+_STATELESS_PACKAGES: Final = frozenset(
+    {
+        *("modelcheck", "annotated_types", "typing_extensions", "__future__", "abc", "bisect"),
+        *("collections", "contextlib", "copy", "dataclasses", "enum", "fractions", "functools"),
+        *("heapq", "itertools", "json", "math", "operator", "re", "string", "types", "typing"),
+    }
+)
+"""A spec that imports only these is not replayed in a new interpreter."""
 _LIVENESS: Final = (ClaimKind.TEMPORAL, ClaimKind.RECOVERABLE)
 _EVALUATED_LIVE: Final = (*INVARIANT_KINDS, ClaimKind.DEADLOCK)
 
@@ -135,25 +149,18 @@ def cross_check(
                 check.result = replace(
                     check.result, note=result.note or _UNFINISHED, lacks_only_cross_check=True
                 )
-    is_empty = check.summary == verdicts.CrossCheck()
-    return replace(check.result, cross_check=None if is_empty else check.summary)
+    summary = replace(check.summary, new_interpreter=check.replayer and check.replayer.summary)
+    return replace(check.result, cross_check=None if summary == verdicts.CrossCheck() else summary)
 
 
 def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     """Return what the cross-check needs in order to execute a spec with its parameters."""
     loaded, executed = spec.loaded, spec.loaded.file.executed
     name, layouts = loaded.module.name, processes_of(loaded.spec_class)
-    sites = (site for layout in layouts for location in layout.locations for site in location.chain)
-    files = {site.file for site in sites if site.file}
+    files = _generator_files(layouts)
 
     def execute(rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace) -> list[Namespace]:
-        # Code in other folders may have generators, or on the Python tier a failed `require`.
-        external = None
-        if files or not loaded.module.has_bodies:
-            external = Instrumentation(
-                processes.rewrite_generators if files else copy, hooks, expands=False
-            )
-        unexpanded = Instrumentation(rewrite, hooks, external, expands=False)
+        unexpanded = _instrumentation(loaded, rewrite, hooks)
         try:
             fresh = _namespaces(executed.run_instrumented(unexpanded))
             rewritten = (realpath(x["__file__"]) for x in fresh if processes.Loop.NAME in x)
@@ -173,6 +180,32 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     return instance.SpecFile(
         execute, name, fields, is_python_tier, layouts, has_graphs, is_impure, find_counters
     )
+
+
+def _generator_files(layouts: Iterable[ProcessLayout]) -> set[str]:
+    """Return the files, other than the spec's, in which a process can wait."""
+    sites = (site for layout in layouts for location in layout.locations for site in location.chain)
+    return {site.file for site in sites if site.file}
+
+
+def _instrumentation(
+    loaded: LoadedSpec, rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace
+) -> Instrumentation:
+    # Code in other folders may have generators, or on the Python tier a failed `require`.
+    files, external = _generator_files(processes_of(loaded.spec_class)), None
+    if files or not loaded.module.has_bodies:
+        external = Instrumentation(
+            processes.rewrite_generators if files else copy, hooks, expands=False
+        )
+    return Instrumentation(rewrite, hooks, external, expands=False)
+
+
+def _imports_other_code(file: LoadedFile) -> bool:
+    """Return whether a file imports anything but the language and modules that keep no state."""
+    names = [str(node.module) for node in file.source.find(ast.ImportFrom)]
+    names += [alias.name for node in file.source.find(ast.Import) for alias in node.names]
+    has_namesake = not _STATELESS_PACKAGES.isdisjoint([*file.imported, *file.executed.external])
+    return has_namesake or any(name.partition(".")[0] not in _STATELESS_PACKAGES for name in names)
 
 
 def _namespaces(executed: ExecutedModule) -> list[Namespace]:
@@ -274,25 +307,41 @@ class _CrossCheck:
         self.result, self.summary = result, verdicts.CrossCheck()
         self.may_end_early = False
         """Whether enough has been compared, and nothing has been found."""
+        self.replayer: Replayer | None = None
 
     @cached_property
     def _live(self) -> instance.LiveModule:
         return instance.LiveModule(spec_file(self._spec))
 
+    def _start_replayer(self) -> Replayer | None:
+        """Return the replayer, if the spec needs a new interpreter."""
+        loaded = self._spec.loaded
+        if not (self.replayer or loaded.module.has_bodies) and _imports_other_code(loaded.file):
+            from modelcheck.runner.new_interpreter.replay import Replayer  # seldom needed
+
+            rewrite = processes.rewrite if self._live.spec.layouts else rules.rewrite
+            same = _instrumentation(loaded, rewrite, {})._replace(expands=self._live.is_expanded)
+            self.replayer = Replayer(self._live, loaded.file.executed, same)
+        return self.replayer
+
     def replay_traces(self) -> None:
         """Replay each counterexample and witness, and withdraw those that CPython does not take."""
-        ends = [
-            (claim.name, claim.kind in _EVALUATED_LIVE, verdict.trace, verdict.binding)
-            for claim, verdict in self.result.violations
-        ]
-        ends += [(c.name, True, c.witness, c.binding) for c in self.result.covers if c.witness]
-        failed = [
-            name
-            for name, is_evaluated, trace, binding in ends
-            if not self._replays(trace, name if is_evaluated else None, binding)
-        ]
+        paths: dict[str, Path] = {}
+        for claim, verdict in self.result.violations:
+            name = claim.name if claim.kind in _EVALUATED_LIVE else verdict.raising_claim
+            error = verdict.raising_claim and verdict.message
+            paths[claim.name] = self._to_path(verdict.trace, name, verdict.binding, error)
+        for cover in self.result.covers:
+            if cover.witness:
+                paths[cover.name] = self._to_path(cover.witness, cover.name, cover.binding)
+        failed = [name for name, path in paths.items() if not self._replays(path)]
         if failed:
             self._withdraw_traces(failed)
+        remaining = {name: path for name, path in paths.items() if name not in failed}
+        if remaining and (replayer := self._start_replayer()):
+            for name, difference in replayer.replay(remaining).items():
+                self._record(difference, is_new_interpreter=True)
+                self._withdraw_traces([name])
 
     def _withdraw_traces(self, failed: Collection[str | None]) -> None:
         unknown = verdicts.Inconclusive(verdicts.Reason.CROSS_CHECK)
@@ -309,7 +358,13 @@ class _CrossCheck:
             ),
         )
 
-    def _replays(self, trace: traces.Trace, claim: str | None, binding: traces.Binding) -> bool:
+    def _to_path(
+        self,
+        trace: traces.Trace,
+        claim: str | None,
+        binding: traces.Binding,
+        error: str | None = None,
+    ) -> Path:
         def plain(values: Iterable[Value]) -> tuple[object, ...]:
             return tuple(to_plain(value, self._live.classes) for value in values)
 
@@ -318,15 +373,22 @@ class _CrossCheck:
             return EngineStep(move, None if step.state is None else plain(step.state), step.error)
 
         # The class cannot be called without an initial state, or if a parameter's domain raises.
-        steps = [
+        steps = tuple(
             to_step(step)
             for step in trace.steps
             if step != traces.NO_INITIAL_STATE
             and len(step.arguments) == len(self._parameters(step.action))
-        ]
+        )
+        arguments = plain(value for _, value in binding)
+        return Path(steps, None if claim is None else Goal(claim, arguments, error))
+
+    def _replays(self, path: Path) -> bool:
+        # Some errors of a claim, such as a dependence on an order, are the engine's own.
+        claim, arguments, error = path.goal or (None, (), None)
         with suppress(instance.Undecidable):
-            arguments = plain(value for _, value in binding)
-            difference = lockstep.replay(self._live, steps, claim, arguments)
+            difference = lockstep.replay(
+                self._live, path.steps, None if error else claim, arguments
+            )
             self.summary = replace(self.summary, traces=self.summary.traces + 1)
             if difference is not None:
                 self._record(difference)
@@ -399,6 +461,8 @@ class _CrossCheck:
                     is_tour_refused=wants_all and not is_all,
                 )
                 self.may_end_early = checker.steps >= _MIN_STEPS and not sampler.is_confirming
+            if finding is None and (replayer := self._start_replayer()):
+                self._sample_new_interpreter(replayer, engine, checked, is_all=wants_all)
         if finding is not None:
             self.may_end_early = False
             self.result = withdraw(result, verdicts.Reason.CROSS_CHECK)
@@ -408,6 +472,37 @@ class _CrossCheck:
                 self._record(finding)
                 if finding.method in expected.liveness:
                     self._withdraw_traces([finding.method])
+
+    def _sample_new_interpreter(
+        self, replayer: Replayer, engine: EngineView, checked: frozenset[str], *, is_all: bool
+    ) -> None:
+        random = Random(0)  # noqa: S311  # for a reproducible sample
+        is_impure, violated = self._live.spec.has_impure_claims, self.result.violated
+        failing = {*violated, *(verdict.raising_claim for verdict in violated.values())}
+        invariants = [
+            Invariant(
+                claim.name,
+                None
+                if (domains := engine.domains(claim.name)) is None
+                else lockstep.sample_bindings(domains, random),
+                needs_replay=is_impure or claim.over_steps,
+            )
+            for claim in self._module.claims
+            if claim.kind in INVARIANT_KINDS and claim.name in checked - failing
+        ]
+        try:
+            finding = replayer.sample(engine, invariants, self.result.statistics, is_all=is_all)
+        finally:
+            self.may_end_early = not replayer.is_confirming
+        if finding is not None:
+            self.result = withdraw(self.result, verdicts.Reason.CROSS_CHECK)
+        if isinstance(finding, Difference):
+            self._record(finding, is_new_interpreter=True)
+        elif finding is not None:
+            from modelcheck.runner.new_interpreter.traces import to_verdict  # seldom needed
+
+            self._set_refuted(*to_verdict(finding, self._module, self._live.classes))
+            self.summary = replace(self.summary, refuting_seed=replayer.summary.hash_seeds[-1])
 
     def _default_budget(self, engine: EngineView, searched: Searched) -> int:
         """Return the steps that a fixed amount of work buys, and more after a long search."""
@@ -425,7 +520,7 @@ class _CrossCheck:
         steps = min((_BASE_WORK + extra) // calls_per_step, 30 * counts.generated)
         return steps + min(_MIN_STEPS, 2 * steps + 4)
 
-    def _record(self, difference: Difference) -> None:
+    def _record(self, difference: Difference, *, is_new_interpreter: bool = False) -> None:
         module = self._module
         functions = {action.name: action.function for action in module.actions}
         span = (
@@ -439,6 +534,7 @@ class _CrossCheck:
             span,
             tuple(map(str, difference.moves)),
             tuple(f"{field.name} = {format_plain(value)}" for field, value in fields),
+            is_new_interpreter,
         )
         self.summary = replace(self.summary, disagreement=self.summary.disagreement or disagreement)
 
@@ -457,6 +553,9 @@ class _CrossCheck:
         if error is not None and raiser is not None:
             message = f"{raiser} raises {describe_exception(error, live.method(raiser))}"
             verdict = replace(verdict, message=message, raising_claim=raiser)
+        self._set_refuted(name, verdict)
+
+    def _set_refuted(self, name: str, verdict: verdicts.Violated) -> None:
         properties = [*self.result.properties]
         if name in IMPLICIT_CLAIMS:
             properties.append(verdicts.PropertyResult(name, IMPLICIT_CLAIMS[name], verdict))

@@ -296,6 +296,11 @@ class LibraryCounters:
         self._own, self._libraries = own, libraries
         self.has_libraries = bool(libraries)
 
+    def __getstate__(self) -> dict[str, object]:
+        """Pickle the analysis without the trees.  If no state has needed it, all zeros are kept."""
+        names = self._libraries if "_uses" in vars(self) else ()
+        return {**vars(self), "_libraries": dict.fromkeys(names)}
+
     @cached_property
     def _uses(self) -> _AttributeUses:
         return _analyse_libraries(self._libraries)

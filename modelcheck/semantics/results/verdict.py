@@ -762,6 +762,7 @@ class Disagreement:
     span: Span
     steps: tuple[str, ...] = ()
     state: tuple[str, ...] = ()
+    is_in_new_interpreter: bool = False
 
 
 @frozen(slots=True)
@@ -789,6 +790,20 @@ class BranchCount:
 
 
 @frozen(slots=True)
+class NewInterpreter:
+    """The `traces` that recurred in a new interpreter, and the `paths` that were sampled there.
+
+    `hash_seeds` are those of the paths.  `gap` says why some trace or path could not be judged.
+    """
+
+    traces: int = 0
+    paths: int = 0
+    steps: int = 0
+    hash_seeds: tuple[int, ...] = ()
+    gap: str | None = None
+
+
+@frozen(slots=True)
 class CrossCheck:
     """How many steps, stored states and traces were compared, and the first difference.
 
@@ -813,6 +828,9 @@ class CrossCheck:
     branches: BranchCount | None = None
     uncompared_fields: tuple[str, ...] = ()
     is_tour_refused: bool = False
+    new_interpreter: NewInterpreter | None = None
+    refuting_seed: int | None = None
+    """The hash seed of the new interpreter in which a claim was `refuted`, if it was there."""
 
 
 @frozen(slots=True)

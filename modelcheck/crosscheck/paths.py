@@ -1,0 +1,236 @@
+"""Whole paths, each for an instance in a process in which no other step has run.
+
+A library keeps what any branch of a search did to it, so an instance in the search's process may
+agree with the search only because it meets the same leftovers.  Such an instance can try a move
+and replay the earlier ones.  This one cannot: it makes each move of its path once.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from random import Random
+from typing import Final, NamedTuple
+
+from modelcheck.crosscheck import lockstep
+from modelcheck.crosscheck.arguments import ArgumentGuesser
+from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
+from modelcheck.crosscheck.interface import Difference, Engine, EngineStep, State
+from modelcheck.crosscheck.values import OPAQUE, Plain
+from modelcheck.lang import Disabled
+from modelcheck.lang.defaults import unshared_defaults
+from modelcheck.lang.marks import Role
+
+_MAX_VISITS: Final = 3
+"""A path may return to a state, with other hidden contents, but should not linger there."""
+_GUESSES: Final = 4
+"""The arguments that are guessed for a claim whose parameters depend on the state."""
+
+
+class Goal(NamedTuple):
+    """A claim that is false or raises `error` at the end of a path, or a cover that is true."""
+
+    name: str
+    arguments: tuple[Plain, ...]
+    error: str | None = None
+
+
+class Invariant(NamedTuple):
+    """A claim, and the `bindings` for which to evaluate it, unless they depend on the state.
+
+    One that `needs_replay` reads the previous state or changes the present one, and so is
+    evaluated only at the end of a path.
+    """
+
+    name: str
+    bindings: Sequence[tuple[Plain, ...]] | None
+    needs_replay: bool
+
+
+class Path(NamedTuple):
+    """Steps whose targets are fields; the `goal` that they reach, or the claims that they keep."""
+
+    steps: tuple[EngineStep, ...]
+    goal: Goal | None = None
+    invariants: Sequence[Invariant] = ()
+
+
+class Outcome(NamedTuple):
+    """What the first `length` steps of a path did.  The next one was undecidable, if incomplete.
+
+    `is_ambiguous` means that a move's values did not determine its objects.  `counterexample` has
+    the steps as the instance made them, up to an invariant that fails.
+    """
+
+    length: int
+    difference: Difference | None = None
+    is_ambiguous: bool = False
+    counterexample: Path | None = None
+    is_complete: bool = True
+
+    @property
+    def has_finding(self) -> bool:
+        return self.difference is not None or self.counterexample is not None
+
+
+# --- Choose paths.
+
+
+def random_paths(
+    engine: Engine, count: int, max_length: int, max_transitions: int, random: Random
+) -> list[tuple[EngineStep, ...]]:
+    """Return up to `count` distinct paths from an initial state, with fields as their targets.
+
+    Once the engine has listed `max_transitions`, they end at each state that is not yet expanded.
+    """
+    offers: dict[State | None, list[list[EngineStep]]] = {}
+    listed = 0
+
+    def walk() -> Iterator[EngineStep]:
+        nonlocal listed
+        state, visits = None, Counter[State | None]()
+        while visits.total() < max_length and visits[state] < _MAX_VISITS:
+            if state not in offers and listed < max_transitions:
+                listed += len(steps := engine.steps(state)[0])
+                offers[state] = _by_action(steps)
+            if not offers.get(state):
+                return
+            visits[state] += 1
+            step = random.choice(random.choice(offers[state]))
+            yield step._replace(target=engine.fields(step.target))
+            if engine.excludes(state, step.target):
+                return
+            state = step.target
+
+    return [*dict.fromkeys(tuple(walk()) for _ in range(count))]
+
+
+def _by_action(steps: Sequence[EngineStep]) -> list[list[EngineStep]]:
+    """Group the steps that an instance can follow, so that a rare action is chosen as often."""
+    groups: dict[str | None, list[EngineStep]] = {}
+    for step in steps:
+        if step.error is None and OPAQUE not in step.move.arguments:
+            groups.setdefault(step.move.action, []).append(step)
+    return [*groups.values()]
+
+
+def with_exact_moves(module: LiveModule, path: Path) -> Path | None:
+    """Return the path with the choices under which an instance of `module` follows it, if any.
+
+    Those choices say which of several equal objects a move means.
+    """
+    live, steps = LiveInstance(module), list[EngineStep]()
+    with suppress(Undecidable):
+        for expected in path.steps:
+            live, call, step = lockstep.repeat_step(live, expected)
+            if step is None:
+                return None
+            steps.append(step._replace(move=call.move))
+        exact = path._replace(steps=tuple(steps))
+        outcome = follow(LiveInstance(module), exact)
+        if outcome.is_complete and not outcome.has_finding:
+            return exact
+    return None
+
+
+# --- Follow a path.
+
+
+class FirstInstance(LiveInstance):
+    """The first instance of a module.  It takes the defaults themselves where nothing else can.
+
+    A copy has another `id`, and is missing from any registry of weak references.
+    """
+
+    def __init__(self, module: LiveModule) -> None:
+        super().__init__(module, is_first=True)
+        self._previous_fields = self.fields
+        fields = vars(self.root)
+        for name in unshared_defaults(module.cls, module.spec.fields):
+            if name in fields and name not in module.uncopyable_defaults:
+                original = getattr(module.cls, name)
+                setattr(module.cls, name, fields[name])  # for the instance that `old` needs
+                fields[name] = original
+
+    def call(self, move: Move, random: Random | None = None, *, reads_fields: bool = True) -> Call:
+        self._previous_fields = self.fields
+        return super().call(move, random, reads_fields=reads_fields)
+
+    def before(self, state: object) -> object:
+        """Implement `old`, unless the second instance has met what this one left behind."""
+        previous = super().before(state)
+        if self._behind is None or self._behind.fields != self._previous_fields:
+            raise Undecidable
+        return previous
+
+
+def follow(live: LiveInstance, path: Path) -> Outcome:
+    """Make the moves of a path on a new instance, and compare what they do.
+
+    A counterexample recurs if it ends in its goal or error.  So its fields count only if it has
+    neither, or the instance cannot evaluate the goal.  Any other path goes on after a difference,
+    in search of a false claim.
+    """
+    made, outcome = list[EngineStep](), Outcome(0)
+    guesser = ArgumentGuesser(Random(0))  # noqa: S311  # for a reproducible sample
+    try:
+        for expected in path.steps:
+            moves, call = [*live.moves], live.call(expected.move)
+            made.append(EngineStep(call.move, live.fields))
+            difference = lockstep.compare_step(moves, live, call, expected)
+            is_ambiguous = outcome.is_ambiguous or call.is_guess or not _is_exact(call, expected)
+            outcome = Outcome(len(made), outcome.difference or difference, is_ambiguous)
+            if not call.has_completed:
+                return outcome if difference else outcome._replace(difference=None)
+            is_last = len(made) == len(path.steps)
+            claims = [claim for claim in path.invariants if is_last or not claim.needs_replay]
+            if goal := _failing_invariant(live, claims, guesser):
+                return outcome._replace(counterexample=Path(tuple(made), goal))
+            if outcome.difference and path.goal is None and not _may_go_on(live, outcome):
+                return outcome
+    except Undecidable:
+        return outcome._replace(is_complete=False)
+    if path.goal is not None:
+        with suppress(Undecidable):
+            return outcome._replace(difference=_compare_goal(live, path.goal))
+    return outcome
+
+
+def _is_exact(call: Call, expected: EngineStep) -> bool:
+    """Return whether a call made the expected choices, and no other option looked the same."""
+    is_same = Counter(call.move.choices) == Counter(expected.move.choices)
+    return is_same and not call.has_equal_options
+
+
+def _may_go_on(live: LiveInstance, outcome: Outcome) -> bool:
+    """Return whether any enabled move is a step of the model, even in a state that it lacks."""
+    marks = live.marks().values()
+    is_restricted = any(mark.timeout or mark.role is Role.CONSTRAINT for mark in marks)
+    return not (is_restricted or outcome.is_ambiguous)
+
+
+def _failing_invariant(
+    live: LiveInstance, invariants: Sequence[Invariant], guesser: ArgumentGuesser
+) -> Goal | None:
+    for name, bindings, _ in invariants:
+        for arguments in guesser.guess(live, name, _GUESSES) if bindings is None else bindings:
+            try:
+                if not live.evaluate(name, arguments):
+                    return Goal(name, arguments)
+            except (Disabled, Undecidable):
+                continue
+            except Exception as error:  # noqa: BLE001  # user code may raise anything
+                if bindings is not None:  # A guess may be outside the parameter's domain.
+                    return Goal(name, arguments, f"{type(error).__name__}: {error}")
+    return None
+
+
+def _compare_goal(live: LiveInstance, goal: Goal) -> Difference | None:
+    if goal.error is None:
+        return lockstep.compare_end(live, goal.name, goal.arguments)
+    try:
+        value = live.evaluate(goal.name, goal.arguments)
+    except Exception:  # noqa: BLE001  # user code may raise anything
+        return None
+    return Difference(goal.name, goal.name, "raises", str(value).lower(), tuple(live.moves))

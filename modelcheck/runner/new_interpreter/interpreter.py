@@ -1,0 +1,142 @@
+"""The new interpreter: import a spec as Python does, and follow each path in a fork.
+
+Each module is executed once and stays in `sys.modules`.  It needs neither the loader nor an engine:
+the files that have parameters or follow the language's rules arrive as compiled code.
+"""
+
+from __future__ import annotations
+
+import io
+import logging
+import marshal
+import pickle
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import module_from_spec, spec_from_file_location
+from pathlib import Path
+from random import Random
+from types import CodeType, ModuleType
+from typing import Final, cast
+
+from modelcheck.crosscheck import paths
+from modelcheck.crosscheck.instance import LiveModule, SpecFile, Undecidable
+from modelcheck.crosscheck.rules import Namespace
+from modelcheck.host.overrun import enforced
+from modelcheck.host.supervisor import Child, ProgressCallback, can_fork, single_call
+
+_LIMIT_S: Final = 60.0
+"""An import or a path may block, as on a lock that the search's process holds."""
+_PADDING_OBJECTS: Final = 2000
+
+
+class LoadError(Exception):
+    """The spec cannot be imported a second time, as when a library holds a lock on a file."""
+
+
+@dataclass(frozen=True)
+class Program:
+    """A spec, and what is needed to import it.
+
+    `modules` names the spec's module, and then the user's others.  `codes` has the marshalled code
+    that replaces some of their files.  `class_names` has, by module and variable, the names that
+    the loader has qualified.
+    """
+
+    spec: SpecFile
+    modules: Sequence[str]
+    codes: Mapping[str, bytes]
+    class_names: Mapping[tuple[str, str], str]
+
+    def serialise(self) -> bytes:
+        """Pickle it.  The classes of frames become empty ones, since only their names matter."""
+        frames = {location.frame for layout in self.spec.layouts for location in layout.locations}
+
+        class Pickler(pickle.Pickler):
+            def reducer_override(self, obj: object) -> object:
+                is_frame = isinstance(obj, type) and obj in frames
+                return (type, (obj.__name__, (), {})) if is_frame else NotImplemented
+
+        stream = io.BytesIO()
+        Pickler(stream).dump(replace(self, spec=replace(self.spec, execute=_already_executed)))
+        return stream.getvalue()
+
+
+def _already_executed(*_: object) -> Sequence[Namespace]:
+    raise Undecidable
+
+
+def follow_paths(
+    serialised: bytes, wanted: Iterable[paths.Path], seed: int, _: ProgressCallback
+) -> Iterator[paths.Outcome]:
+    """Yield the outcome of each path, or only of the first if this process cannot fork.
+
+    Requires: no code of the user's has run in this process.
+    Raises: `LoadError`; `ChildCrash`.
+    """
+    logging.disable()
+    # Like the hash seed, this varies the order of a set: that of objects that hash by address.
+    padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # noqa: F841, S311
+    program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
+    try:
+        with enforced(_LIMIT_S):
+            module = LiveModule(replace(program.spec, execute=_Importer(program).execute))
+            module.spec = program.spec
+            live = paths.FirstInstance(module)
+    except Exception as error:  # noqa: BLE001  # user code may raise anything
+        message = f"the import raises {type(error).__name__} there"
+        raise LoadError(message) from None
+
+    def follow(path: paths.Path) -> paths.Outcome:
+        with enforced(_LIMIT_S):
+            return paths.follow(live, path)
+
+    for path in wanted:
+        if not can_fork():
+            yield follow(path)
+            return
+        with Child(single_call(follow, path), is_interruptible=False) as fork:
+            yield next(fork.results())
+
+
+class _Importer:
+    """A finder for the modules whose code is given."""
+
+    def __init__(self, program: Program) -> None:
+        self._program = program
+        self._hooks: Namespace = {}
+
+    def execute(self, _rewrite: Callable[..., object], hooks: Namespace) -> list[Namespace]:
+        """Import the spec's file with these extra globals; see `rules.Executor`."""
+        name, self._hooks = self._program.modules[0], hooks
+        spec = self._module_spec(name)
+        main, namesake = module_from_spec(spec), sys.modules.get(name)
+        sys.path.insert(0, str(Path(str(spec.origin)).parent))
+        sys.meta_path.insert(0, self)
+        sys.dont_write_bytecode = True
+        sys.modules[name] = main
+        main.__loader__.exec_module(main)
+        sys.modules[name] = namesake or main  # A spec may be called `queue.py`.
+        others = filter(None, map(sys.modules.get, self._program.modules[1:]))
+        for (module, variable), qualified in self._program.class_names.items():
+            getattr(sys.modules[module], variable).__name__ = qualified
+        return [vars(main), *map(vars, others)]
+
+    def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
+        return self._module_spec(name) if name in self._program.codes else None
+
+    def _module_spec(self, name: str) -> ModuleSpec:
+        code: CodeType = marshal.loads(self._program.codes[name])  # noqa: S302  # from our parent
+        loader = _CodeLoader(name, code, self._hooks)
+        return cast("ModuleSpec", spec_from_file_location(name, code.co_filename, loader=loader))
+
+
+class _CodeLoader(SourceFileLoader):
+    def __init__(self, name: str, code: CodeType, hooks: Namespace) -> None:
+        super().__init__(name, code.co_filename)
+        self._code, self._hooks = code, hooks
+
+    def exec_module(self, module: ModuleType) -> None:
+        vars(module).update(self._hooks)
+        exec(self._code, vars(module))  # noqa: S102  # A spec is a program that its user runs.
