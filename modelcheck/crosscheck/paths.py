@@ -77,21 +77,30 @@ class Outcome(NamedTuple):
 # --- Choose paths.
 
 
-def random_paths(
-    engine: Engine, count: int, max_length: int, max_transitions: int, random: Random
-) -> list[tuple[EngineStep, ...]]:
-    """Return up to `count` distinct paths from an initial state, with fields as their targets.
+class PathBudget(NamedTuple):
+    """So many `paths` of up to `length` steps, and `steps` in all.
 
-    Once the engine has listed `max_transitions`, they end at each state that is not yet expanded.
+    Once the engine has listed `transitions`, paths end at each state that is not yet expanded.
     """
+
+    paths: int
+    length: int
+    steps: int
+    transitions: float
+
+
+def random_paths(
+    engine: Engine, budget: PathBudget, random: Random
+) -> list[tuple[EngineStep, ...]]:
+    """Return distinct paths from an initial state, with fields as their targets."""
     offers: dict[State | None, list[list[EngineStep]]] = {}
-    listed = 0
+    listed, steps_left = 0, budget.steps
 
     def walk() -> Iterator[EngineStep]:
         nonlocal listed
         state, visits = None, Counter[State | None]()
-        while visits.total() < max_length and visits[state] < _MAX_VISITS:
-            if state not in offers and listed < max_transitions:
+        while visits.total() < min(budget.length, steps_left) and visits[state] < _MAX_VISITS:
+            if state not in offers and listed < budget.transitions:
                 listed += len(steps := engine.steps(state)[0])
                 offers[state] = _by_action(steps)
             if not offers.get(state):
@@ -103,7 +112,12 @@ def random_paths(
                 return
             state = step.target
 
-    return [*dict.fromkeys(tuple(walk()) for _ in range(count))]
+    paths: list[tuple[EngineStep, ...]] = []
+    for _ in range(budget.paths):
+        if (path := tuple(walk())) and path not in paths:
+            paths.append(path)
+            steps_left -= len(path)
+    return paths
 
 
 def _by_action(steps: Sequence[EngineStep]) -> list[list[EngineStep]]:
@@ -147,8 +161,9 @@ class FirstInstance(LiveInstance):
         super().__init__(module, is_first=True)
         self._previous_fields = self.fields
         fields = vars(self.root)
+        kept = {*module.uncopyable_defaults, *(layout.name for layout in module.spec.layouts)}
         for name in unshared_defaults(module.cls, module.spec.fields):
-            if name in fields and name not in module.uncopyable_defaults:
+            if name in fields and name not in kept:
                 original = getattr(module.cls, name)
                 setattr(module.cls, name, fields[name])  # for the instance that `old` needs
                 fields[name] = original

@@ -58,7 +58,6 @@ if TYPE_CHECKING:
     from modelcheck.lang.processes import ProcessLayout
     from modelcheck.limits import ProgressObserver
     from modelcheck.loader.execution import ExecutedModule
-    from modelcheck.loader.spec_file import LoadedFile
     from modelcheck.runner.drivers.searched import Searched
     from modelcheck.runner.new_interpreter.replay import Replayer
     from modelcheck.runner.spec_loading import PreparedSpec
@@ -114,6 +113,7 @@ def cross_check(
     deadline, streams = Deadline.start(limits, observer), (sys.stdout, sys.stderr)
     deadline.advice.elapsed_s = result.advice_s
     is_decisive = is_green and searched is not None and budget is None  # The default is short.
+    is_decisive |= bool(result.violations) and _needs_new_interpreter(spec.loaded)
     earlier_interrupts = latch.count
 
     def poll(stage: Callable[[], str]) -> None:
@@ -200,12 +200,16 @@ def _instrumentation(
     return Instrumentation(rewrite, hooks, external, expands=False)
 
 
-def _imports_other_code(file: LoadedFile) -> bool:
-    """Return whether a file imports anything but the language and modules that keep no state."""
+def _needs_new_interpreter(loaded: LoadedSpec) -> bool:
+    """Return whether a spec is not compiled, and imports code that may keep state."""
+    if loaded.module.has_bodies:
+        return False
+    file = loaded.file
     names = [str(node.module) for node in file.source.find(ast.ImportFrom)]
     names += [alias.name for node in file.source.find(ast.Import) for alias in node.names]
-    has_namesake = not _STATELESS_PACKAGES.isdisjoint([*file.imported, *file.executed.external])
-    return has_namesake or any(name.partition(".")[0] not in _STATELESS_PACKAGES for name in names)
+    # A user's module may be named like a standard one.
+    stateless = _STATELESS_PACKAGES.difference(file.imported, file.executed.external)
+    return any(name.partition(".")[0] not in stateless for name in names)
 
 
 def _namespaces(executed: ExecutedModule) -> list[Namespace]:
@@ -316,7 +320,7 @@ class _CrossCheck:
     def _start_replayer(self) -> Replayer | None:
         """Return the replayer, if the spec needs a new interpreter."""
         loaded = self._spec.loaded
-        if not (self.replayer or loaded.module.has_bodies) and _imports_other_code(loaded.file):
+        if self.replayer is None and _needs_new_interpreter(loaded):
             from modelcheck.runner.new_interpreter.replay import Replayer  # seldom needed
 
             rewrite = processes.rewrite if self._live.spec.layouts else rules.rewrite
@@ -440,26 +444,8 @@ class _CrossCheck:
             try:
                 finding = sampler.run(budget, counts.generated)
             finally:
-                tour = verdicts.Tour(
-                    sampler.toured,
-                    sampler.discovered,
-                    sampler.is_complete,
-                    sampler.is_reduced,
-                    tuple(name for name in expected.liveness if name not in sampler.liveness),
-                )
-                self.summary = replace(
-                    self.summary,
-                    steps=checker.steps,
-                    stored_states=checker.stored_states,
-                    is_sampled=True,
-                    is_expanded=self._live.is_expanded,
-                    tour=tour if is_all or sampler.discovered else None,
-                    looked_up=sampler.looked_up,
-                    liveness=tuple(sampler.liveness),
-                    branches=_count_branches(sampler) if has_probes else None,
-                    uncompared_fields=tuple(sorted(checker.uncompared_fields)),
-                    is_tour_refused=wants_all and not is_all,
-                )
+                self._summarise(sampler, checker, has_probes=has_probes, is_all=is_all)
+                self.summary = replace(self.summary, is_tour_refused=wants_all and not is_all)
                 self.may_end_early = checker.steps >= _MIN_STEPS and not sampler.is_confirming
             if finding is None and (replayer := self._start_replayer()):
                 self._sample_new_interpreter(replayer, engine, checked, is_all=wants_all)
@@ -472,6 +458,30 @@ class _CrossCheck:
                 self._record(finding)
                 if finding.method in expected.liveness:
                     self._withdraw_traces([finding.method])
+
+    def _summarise(
+        self, sampler: Sampler, checker: lockstep.CrossChecker, *, has_probes: bool, is_all: bool
+    ) -> None:
+        left_out = (name for name in checker.verdicts.liveness if name not in sampler.liveness)
+        tour = verdicts.Tour(
+            sampler.toured,
+            sampler.discovered,
+            sampler.is_complete,
+            sampler.is_reduced,
+            tuple(left_out),
+        )
+        self.summary = replace(
+            self.summary,
+            steps=checker.steps,
+            stored_states=checker.stored_states,
+            is_sampled=True,
+            is_expanded=self._live.is_expanded,
+            tour=tour if is_all or sampler.discovered else None,
+            looked_up=sampler.looked_up,
+            liveness=tuple(sampler.liveness),
+            branches=_count_branches(sampler) if has_probes else None,
+            uncompared_fields=tuple(sorted(checker.uncompared_fields)),
+        )
 
     def _sample_new_interpreter(
         self, replayer: Replayer, engine: EngineView, checked: frozenset[str], *, is_all: bool
@@ -491,7 +501,9 @@ class _CrossCheck:
             if claim.kind in INVARIANT_KINDS and claim.name in checked - failing
         ]
         try:
-            finding = replayer.sample(engine, invariants, self.result.statistics, is_all=is_all)
+            finding = replayer.sample(
+                engine, invariants, self.result.statistics.depth, is_all=is_all
+            )
         finally:
             self.may_end_early = not replayer.is_confirming
         if finding is not None:

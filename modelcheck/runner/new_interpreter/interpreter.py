@@ -11,7 +11,8 @@ import logging
 import marshal
 import pickle
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
@@ -31,8 +32,8 @@ _LIMIT_S: Final = 60.0
 _PADDING_OBJECTS: Final = 2000
 
 
-class LoadError(Exception):
-    """The spec cannot be imported a second time, as when a library holds a lock on a file."""
+class ReplayError(Exception):
+    """Nothing could be compared, as when a library refuses to load while another process has it."""
 
 
 @dataclass(frozen=True)
@@ -73,23 +74,19 @@ def follow_paths(
     """Yield the outcome of each path, or only of the first if this process cannot fork.
 
     Requires: no code of the user's has run in this process.
-    Raises: `LoadError`; `ChildCrash`.
+    Raises: `ReplayError`; `ChildCrash`.
     """
     logging.disable()
     # Like the hash seed, this varies the order of a set: that of objects that hash by address.
     padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # noqa: F841, S311
     program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
-    try:
-        with enforced(_LIMIT_S):
-            module = LiveModule(replace(program.spec, execute=_Importer(program).execute))
-            module.spec = program.spec
-            live = paths.FirstInstance(module)
-    except Exception as error:  # noqa: BLE001  # user code may raise anything
-        message = f"the import raises {type(error).__name__} there"
-        raise LoadError(message) from None
+    with _guarded("the import"):
+        module = LiveModule(replace(program.spec, execute=_Importer(program).execute))
+        module.spec = program.spec
+        live = paths.FirstInstance(module)
 
     def follow(path: paths.Path) -> paths.Outcome:
-        with enforced(_LIMIT_S):
+        with _guarded("the comparison"):
             return paths.follow(live, path)
 
     for path in wanted:
@@ -98,6 +95,17 @@ def follow_paths(
             return
         with Child(single_call(follow, path), is_interruptible=False) as fork:
             yield next(fork.results())
+
+
+@contextmanager
+def _guarded(subject: str) -> Generator[None]:
+    """Bound the time of a block, and keep the user's exception classes out of the parent."""
+    try:
+        with enforced(_LIMIT_S):
+            yield
+    except (Exception, Undecidable) as error:  # noqa: BLE001  # user code may raise anything
+        message = f"{subject} raises {type(error).__name__} there"
+        raise ReplayError(message) from None
 
 
 class _Importer:

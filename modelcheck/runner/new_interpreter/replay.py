@@ -12,32 +12,43 @@ from __future__ import annotations
 import marshal
 import os
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from math import inf
 from random import Random
 from typing import Final, TypeVar
 
-from modelcheck.crosscheck.instance import LiveModule
+from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undecidable
 from modelcheck.crosscheck.interface import Difference, Engine
-from modelcheck.crosscheck.paths import Invariant, Outcome, Path, random_paths, with_exact_moves
+from modelcheck.crosscheck.paths import (
+    Invariant,
+    Outcome,
+    Path,
+    PathBudget,
+    random_paths,
+    with_exact_moves,
+)
 from modelcheck.host.supervisor import Child, ChildCrash, start_environment
 from modelcheck.loader.execution import ExecutedModule
 from modelcheck.loader.syntax.canonical_iteration import Instrumentation
-from modelcheck.runner.new_interpreter.interpreter import LoadError, Program, follow_paths
-from modelcheck.semantics.results.verdict import NewInterpreter, Statistics
+from modelcheck.runner.new_interpreter.interpreter import Program, ReplayError, follow_paths
+from modelcheck.semantics.results.verdict import NewInterpreter
 
 _K = TypeVar("_K")
 
 _PATHS: Final = 40
-_MAX_PATH_LENGTH: Final = 60
-_MIN_TRANSITIONS, _MAX_TRANSITIONS = 200, 2000
-_SEARCH_SHARE: Final = 20
-"""To choose paths, the engine lists one in so many of the search's transitions, within limits."""
+_WORK: Final = 150_000
+"""The work of a sample, in objects: each step copies or reads all those of a state."""
+_STEP_OVERHEAD: Final = 100
+_MIN_STEPS: Final = 100
 _STARTS_WITHOUT_FORK: Final = 4
 """Without `fork`, each path needs an interpreter of its own, so only so many are sampled."""
 _MAX_FINDINGS: Final = 8
 """The findings among the sampled paths that are looked into."""
-_SAMPLE_SEEDS: Final = range(1, 6)
+_SEEDS_FOR_ALL: Final = 4
+_SAMPLE_SEEDS: Final = range(1, _SEEDS_FOR_ALL + 2)
+"""One more than are needed, since the search may have had one of them."""
 _CONTROL_SEEDS: Final = range(11, 20)
 
 _LIMIT_REACHED: Final = "a limit was reached"
@@ -83,18 +94,18 @@ class Replayer:
         return failed
 
     def sample(
-        self, engine: Engine, invariants: Sequence[Invariant], counts: Statistics, *, is_all: bool
+        self, engine: Engine, invariants: Sequence[Invariant], depth: int, *, is_all: bool
     ) -> Difference | Path | None:
         """Follow random paths; return a counterexample, or else a difference from the engine."""
         seeds = [seed for seed in _SAMPLE_SEEDS if seed not in self._own_seed]
-        length = min(2 * counts.depth + 6, _MAX_PATH_LENGTH)
-        work = min(_MIN_TRANSITIONS + counts.generated // _SEARCH_SHARE, _MAX_TRANSITIONS)
-        for seed in seeds[: 4 if is_all else 1]:
-            random = Random(seed)  # noqa: S311  # for a reproducible sample
-            chosen = random_paths(
-                engine, _PATHS, length, counts.generated if is_all else work, random
-            )
-            paths = {n: Path(steps, None, invariants) for n, steps in enumerate(chosen)}
+        live = LiveInstance(self._module)
+        with suppress(Undecidable):
+            live.call(Move(None))
+        steps = max(_WORK // (_STEP_OVERHEAD + len(live.parts)), _MIN_STEPS)
+        budget = PathBudget(_PATHS, 2 * depth + 6, steps, inf if is_all else steps)
+        for seed in seeds[: _SEEDS_FOR_ALL if is_all else 1]:
+            chosen = random_paths(engine, budget, Random(seed))  # noqa: S311  # reproducible
+            paths = {n: Path(path, None, invariants) for n, path in enumerate(chosen)}
             outcomes = self._run(paths, seed, _STARTS_WITHOUT_FORK)
             self.summary = replace(
                 self.summary,
@@ -180,7 +191,7 @@ class Replayer:
         try:
             for _ in range(max_starts or len(wanted)):
                 outcomes += self._start(wanted[len(outcomes) :], seed)
-        except (LoadError, ChildCrash, OSError) as error:
+        except (ReplayError, ChildCrash, OSError, RecursionError) as error:
             gap = str(error)
         self.summary = replace(self.summary, gap=gap)
         if not all(outcome.is_complete for outcome in outcomes):
