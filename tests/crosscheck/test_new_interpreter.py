@@ -160,7 +160,7 @@ def test_a_field_or_a_guard_that_differs_leaves_no_verdict(look, subject, spec, 
 
 MASKED = {
     "parameter": "@invariant\ndef claim(self, x: bool): return not x or self.seen is not False\n",
-    "step invariant": "@step_invariant\ndef claim(self): return old(self).phase != 1 or self.seen\n",
+    "step": "@step_invariant\ndef claim(self): return old(self).phase != 1 or self.seen\n",
 }
 
 
