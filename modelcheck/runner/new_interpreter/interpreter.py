@@ -7,7 +7,6 @@ the files that have parameters or follow the language's rules arrive as compiled
 from __future__ import annotations
 
 import io
-import logging
 import marshal
 import pickle
 import sys
@@ -76,7 +75,6 @@ def follow_paths(
     Requires: no code of the user's has run in this process.
     Raises: `ReplayError`; `ChildCrash`.
     """
-    logging.disable()
     # Like the hash seed, this varies the order of a set: that of objects that hash by address.
     padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # noqa: F841, S311
     program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
