@@ -160,7 +160,7 @@ class FirstInstance(LiveInstance):
     def __init__(self, module: LiveModule) -> None:
         super().__init__(module, is_first=True)
         self._previous_fields = self.fields
-        fields = vars(self.root)
+        fields: dict[str, object] = vars(self.root)
         kept = {*module.uncopyable_defaults, *(layout.name for layout in module.spec.layouts)}
         for name in unshared_defaults(module.cls, module.spec.fields):
             if name in fields and name not in kept:

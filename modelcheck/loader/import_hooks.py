@@ -400,7 +400,7 @@ def compile_modules(
     instrumentation: canonical_iteration.Instrumentation,
 ) -> dict[str, CodeType]:
     """Return the code with which `run_module` would replace that of `modules`, by name."""
-    finder, codes = _UserModuleFinder(folder, overrides, {}, instrumentation), {}
+    finder, codes = _UserModuleFinder(folder, overrides, {}, instrumentation), dict[str, CodeType]()
     for name, module in modules.items():
         if isinstance(loader := getattr(module, "__loader__", None), SourceFileLoader):
             loader = finder.loader_for(name, loader.path)

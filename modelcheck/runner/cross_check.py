@@ -149,7 +149,8 @@ def cross_check(
                 check.result = replace(
                     check.result, note=result.note or _UNFINISHED, lacks_only_cross_check=True
                 )
-    summary = replace(check.summary, new_interpreter=check.replayer and check.replayer.summary)
+    replayed = check.replayer.summary if check.replayer else None
+    summary = replace(check.summary, new_interpreter=replayed)
     return replace(check.result, cross_check=None if summary == verdicts.CrossCheck() else summary)
 
 
@@ -388,11 +389,10 @@ class _CrossCheck:
 
     def _replays(self, path: Path) -> bool:
         # Some errors of a claim, such as a dependence on an order, are the engine's own.
-        claim, arguments, error = path.goal or (None, (), None)
+        goal = path.goal
+        claim, arguments = (goal.name, goal.arguments) if goal and not goal.error else (None, ())
         with suppress(instance.Undecidable):
-            difference = lockstep.replay(
-                self._live, path.steps, None if error else claim, arguments
-            )
+            difference = lockstep.replay(self._live, path.steps, claim, arguments)
             self.summary = replace(self.summary, traces=self.summary.traces + 1)
             if difference is not None:
                 self._record(difference)

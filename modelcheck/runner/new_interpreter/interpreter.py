@@ -17,12 +17,13 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from random import Random
-from types import CodeType, ModuleType
+from types import CodeType, ModuleType, new_class
 from typing import Final, cast
 
 from modelcheck.crosscheck import paths
 from modelcheck.crosscheck.instance import LiveModule, SpecFile, Undecidable
 from modelcheck.crosscheck.rules import Namespace
+from modelcheck.crosscheck.values import PyObject
 from modelcheck.host.overrun import enforced
 from modelcheck.host.supervisor import Child, ProgressCallback, can_fork, single_call
 
@@ -54,9 +55,9 @@ class Program:
         frames = {location.frame for layout in self.spec.layouts for location in layout.locations}
 
         class Pickler(pickle.Pickler):
-            def reducer_override(self, obj: object) -> object:
+            def reducer_override(self, obj: PyObject, /) -> PyObject:
                 is_frame = isinstance(obj, type) and obj in frames
-                return (type, (obj.__name__, (), {})) if is_frame else NotImplemented
+                return (new_class, (obj.__name__,)) if is_frame else NotImplemented
 
         stream = io.BytesIO()
         Pickler(stream).dump(replace(self, spec=replace(self.spec, execute=_already_executed)))
@@ -122,7 +123,7 @@ class _Importer:
         sys.meta_path.insert(0, self)
         sys.dont_write_bytecode = True
         sys.modules[name] = main
-        main.__loader__.exec_module(main)
+        cast("_CodeLoader", spec.loader).exec_module(main)
         sys.modules[name] = namesake or main  # A spec may be called `queue.py`.
         others = filter(None, map(sys.modules.get, self._program.modules[1:]))
         for (module, variable), qualified in self._program.class_names.items():

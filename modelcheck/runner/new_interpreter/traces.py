@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from operator import itemgetter
 from typing import cast
 
 from modelcheck.crosscheck import values as plain
@@ -26,10 +27,10 @@ def to_verdict(path: Path, module: Module, classes: Mapping[str, type]) -> tuple
                     return to_value(plain.build(value, classes))
                 return values.Atom(type_name, name, 0)
             case plain.Record(type_name, attributes):
-                names = tuple(sorted(name for name, _ in attributes))
-                return values.Record(
-                    type_name, names, convert(tuple(map(dict(attributes).get, names)))
-                )
+                parts = {
+                    name: convert(part) for name, part in sorted(attributes, key=itemgetter(0))
+                }
+                return values.Record(type_name, tuple(parts), tuple(parts.values()))
             case plain.Entries(pairs):
                 return values.MapValue((convert(key), convert(item)) for key, item in pairs)
             case tuple():
@@ -51,7 +52,7 @@ def to_verdict(path: Path, module: Module, classes: Mapping[str, type]) -> tuple
             if move.action
             else (),
             tuple(map(convert, move.choices)),
-            tuple(map(convert, fields)),
+            tuple(map(convert, fields or ())),
         )
         for move, fields, _ in path.steps
     )
