@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from random import Random
 from typing import Final, NamedTuple
 
@@ -19,7 +20,6 @@ from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move,
 from modelcheck.crosscheck.interface import Difference, Engine, EngineStep, State
 from modelcheck.crosscheck.values import OPAQUE, Plain
 from modelcheck.lang import Disabled
-from modelcheck.lang.defaults import unshared_defaults
 from modelcheck.lang.marks import Role
 
 _MAX_VISITS: Final = 3
@@ -56,22 +56,33 @@ class Path(NamedTuple):
     invariants: Sequence[Invariant] = ()
 
 
-class Outcome(NamedTuple):
-    """What the first `length` steps of a path did.  The next one was undecidable, if incomplete.
+@dataclass
+class Outcome:
+    """What the first `length` steps of a path did.
 
-    `is_ambiguous` means that a move's values did not determine its objects.  `counterexample` has
-    the steps as the instance made them, up to an invariant that fails.
+    `values` has all that the state held at the `difference`.  `counterexample` has the steps as the
+    instance made them, up to an invariant that fails.  `is_ambiguous` means that a move's values
+    did not determine its objects.  `undecided` names the step or claim that could not be judged.
     """
 
-    length: int
+    length: int = 0
     difference: Difference | None = None
-    is_ambiguous: bool = False
+    values: frozenset[Plain] = frozenset()
     counterexample: Path | None = None
-    is_complete: bool = True
+    is_ambiguous: bool = False
+    undecided: str | None = None
 
     @property
     def has_finding(self) -> bool:
         return self.difference is not None or self.counterexample is not None
+
+    @property
+    def is_as_expected(self) -> bool:
+        return self.undecided is None and not self.has_finding
+
+    def note(self, difference: Difference | None, live: LiveInstance) -> None:
+        """Replace the difference."""
+        self.difference, self.values = difference, frozenset(value for value, _ in live.parts)
 
 
 # --- Choose paths.
@@ -142,8 +153,7 @@ def with_exact_moves(module: LiveModule, path: Path) -> Path | None:
                 return None
             steps.append(step._replace(move=call.move))
         exact = path._replace(steps=tuple(steps))
-        outcome = follow(LiveInstance(module), exact)
-        if outcome.is_complete and not outcome.has_finding:
+        if follow(LiveInstance(module), exact).is_as_expected:
             return exact
     return None
 
@@ -151,65 +161,54 @@ def with_exact_moves(module: LiveModule, path: Path) -> Path | None:
 # --- Follow a path.
 
 
-class FirstInstance(LiveInstance):
-    """The first instance of a module.  It takes the defaults themselves where nothing else can.
-
-    A copy has another `id`, and is missing from any registry of weak references.
-    """
-
-    def __init__(self, module: LiveModule) -> None:
-        super().__init__(module, is_first=True)
-        self._previous_fields = self.fields
-        fields: dict[str, object] = vars(self.root)
-        kept = {*module.uncopyable_defaults, *(layout.name for layout in module.spec.layouts)}
-        for name in unshared_defaults(module.cls, module.spec.fields):
-            if name in fields and name not in kept:
-                original = getattr(module.cls, name)
-                setattr(module.cls, name, fields[name])  # for the instance that `old` needs
-                fields[name] = original
-
-    def call(self, move: Move, random: Random | None = None, *, reads_fields: bool = True) -> Call:
-        self._previous_fields = self.fields
-        return super().call(move, random, reads_fields=reads_fields)
-
-    def before(self, state: object) -> object:
-        """Implement `old`, unless the second instance has met what this one left behind."""
-        previous = super().before(state)
-        if self._behind is None or self._behind.fields != self._previous_fields:
-            raise Undecidable
-        return previous
-
-
 def follow(live: LiveInstance, path: Path) -> Outcome:
     """Make the moves of a path on a new instance, and compare what they do.
 
-    A counterexample recurs if it ends in its goal or error.  So its fields count only if it has
-    neither, or the instance cannot evaluate the goal.  Any other path goes on after a difference,
-    in search of a false claim.
+    A counterexample recurs if it ends in its goal or error, even with other fields on the way.
+    Any other path goes on after a difference, in search of a false claim.
     """
-    made, outcome = list[EngineStep](), Outcome(0)
-    guesser = ArgumentGuesser(Random(0))  # noqa: S311  # for a reproducible sample
+    outcome = Outcome()
     try:
-        for expected in path.steps:
-            moves, call = [*live.moves], live.call(expected.move)
-            made.append(EngineStep(call.move, live.fields))
-            difference = lockstep.compare_step(moves, live, call, expected)
-            is_ambiguous = outcome.is_ambiguous or call.is_guess or not _is_exact(call, expected)
-            outcome = Outcome(len(made), outcome.difference or difference, is_ambiguous)
-            if not call.has_completed:
-                return outcome if difference else outcome._replace(difference=None)
-            is_last = len(made) == len(path.steps)
-            claims = [claim for claim in path.invariants if is_last or not claim.needs_replay]
-            if goal := _failing_invariant(live, claims, guesser):
-                return outcome._replace(counterexample=Path(tuple(made), goal))
-            if outcome.difference and path.goal is None and not _may_go_on(live, outcome):
-                return outcome
+        if _make_moves(live, path, outcome) and path.goal is not None:
+            outcome.undecided = f"`{path.goal.name}`"
+            outcome.note(_compare_goal(live, path.goal), live)
+            outcome.undecided = None
     except Undecidable:
-        return outcome._replace(is_complete=False)
-    if path.goal is not None:
-        with suppress(Undecidable):
-            return outcome._replace(difference=_compare_goal(live, path.goal))
+        outcome.undecided = outcome.undecided or f"`{path.steps[outcome.length].move}`"
     return outcome
+
+
+def _make_moves(live: LiveInstance, path: Path, outcome: Outcome) -> bool:
+    """Record the steps in `outcome`; return whether all of them were completed."""
+    made, guesser = list[EngineStep](), ArgumentGuesser(Random(0))  # noqa: S311  # reproducible
+    for expected in path.steps:
+        moves, call = [*live.moves], live.call(expected.move)
+        made.append(EngineStep(call.move, live.fields))
+        outcome.is_ambiguous |= call.is_guess or not _is_exact(call, expected)
+        difference = lockstep.compare_step(moves, live, call, expected)
+        if difference and outcome.difference is None:
+            # A guard may list values that differ in each process, such as a library's own id.
+            if not (call.is_enabled or _has_fixed_arguments(live, call.move, guesser)):
+                raise Undecidable
+            outcome.note(difference, live)
+        outcome.length += 1
+        if not call.has_completed:
+            if difference is None:  # It has raised, as expected.
+                outcome.difference = None
+            return False
+        is_last = outcome.length == len(path.steps)
+        claims = [claim for claim in path.invariants if is_last or not claim.needs_replay]
+        if goal := _failing_invariant(live, claims, guesser):
+            outcome.counterexample = Path(tuple(made), goal)
+            return False
+        if outcome.difference and path.goal is None and not _may_go_on(live, outcome):
+            return False
+    return True
+
+
+def _has_fixed_arguments(live: LiveInstance, move: Move, guesser: ArgumentGuesser) -> bool:
+    """Return whether the annotations of a move's action list all its arguments."""
+    return move.action is None or guesser.is_unguarded(live, move.action)
 
 
 def _is_exact(call: Call, expected: EngineStep) -> bool:

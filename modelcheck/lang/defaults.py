@@ -31,13 +31,11 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
 from enum import Enum
 from functools import partial
-from itertools import chain
 from opcode import opmap
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
@@ -53,7 +51,6 @@ _attributes: Final[Callable[[Any], Mapping[str, Any]]] = vars
 """`vars`, with a result type that type checkers accept for any argument."""
 _SINGLETONS: Final = (type(None), Enum, Sort)
 """A deep copy keeps the identity of these anyway."""
-_IMMUTABLE: Final = (*_CODE, *_SINGLETONS, int, float, str, bytes, tuple, frozenset)
 _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 """Code with one of these names may get at a module without an `import` statement."""
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
@@ -245,34 +242,6 @@ def _reachable(roots: list[Any], successors: Callable[[Any], Iterable[Any]]) -> 
             reached[id(obj)] = obj
             pending += successors(obj)
     return reached
-
-
-def unshared_defaults(owner: type, fields: Collection[str]) -> list[str]:
-    """Return the `fields` with a mutable default of which no other default or code reaches a part.
-
-    One instance can take such a default itself, and will behave as it does with a copy.
-    """
-
-    def mutable_parts(name: str) -> set[int]:
-        parts = _reachable([getattr(owner, name, None)], _contents)
-        return {key for key, part in parts.items() if not is_a(part, _IMMUTABLE)}
-
-    defaults = {name: getattr(owner, name, None) for name in fields}
-    code = [
-        part for part in _reachable([*defaults.values()], _contents).values() if is_a(part, _CODE)
-    ]
-    seen_by_code = _reachable(
-        [owner, *code], partial(_visible_to_code, fields=fields, member_ids=set())
-    )
-    parts = {name: mutable_parts(name) for name in fields}
-    holders = Counter(chain(seen_by_code, *parts.values()))
-    return [
-        name
-        for name, default in defaults.items()
-        if not (is_a(default, Field) or hasattr(type(default), "__get__"))
-        and parts[name]
-        and all(holders[key] == 1 for key in parts[name])
-    ]
 
 
 # Finding the globals that a function may use.  `engines/python/tier/watching/` relies on this too.

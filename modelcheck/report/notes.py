@@ -429,7 +429,7 @@ def cross_check_rows(
 
 def _replay_gap_text(check: CrossCheck) -> str | None:
     gap = check.new_interpreter.gap if check.new_interpreter else None
-    return gap and f"not all was compared in a new interpreter: {gap}"
+    return None if gap is None else f"not all was compared in a new interpreter: {gap}"
 
 
 def _tour_text(tour: Tour) -> str:

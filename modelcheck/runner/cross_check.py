@@ -101,10 +101,13 @@ def cross_check(
     names: frozenset[str] | None = None,
     budget: int | None = None,
     observer: ProgressObserver | None = None,
+    *,
+    is_provisional: bool = False,
 ) -> Result:
     """Replay the traces of `result` on a live instance; if it is green, also sample `searched`.
 
-    `names` has the selected claims, and `budget` is as `EngineOptions.cross_check`.
+    `names` has the selected claims, and `budget` is as `EngineOptions.cross_check`.  A result that
+    `is_provisional` will be checked again, and so starts no new interpreter.
     """
     is_green = result.is_search_finished or any(
         isinstance(claim.verdict, verdicts.Holds) for claim in result.properties
@@ -128,9 +131,13 @@ def cross_check(
     def work() -> None:
         with silenced():
             check.replay_traces()
+            if result.violations and not is_provisional:  # They matter more than the sample.
+                check.replay_in_new_interpreter()
             is_agreed = check.summary.disagreement is None
             if is_green and is_agreed and searched is not None and result.statistics.distinct:
                 check.sample(searched, names, budget, poll)
+            if not is_provisional:
+                check.replay_in_new_interpreter()
         if latch.count > earlier_interrupts:  # Closing a generator swallows the exception.
             latch.raise_if_interrupted()
 
@@ -140,6 +147,7 @@ def cross_check(
         deadline.run_with_grace_period(work, is_decisive=is_decisive)
     except (CancelledError, *STOP_EXCEPTIONS) as error:
         reason = stop_reason(error)
+        check.stop_new_interpreter(reason)
         if check.summary.tour is not None:
             check.summary = replace(check.summary, tour=replace(check.summary.tour, stopped=reason))
         if is_green and not (reason is verdicts.Reason.TIME and check.may_end_early):
@@ -149,8 +157,7 @@ def cross_check(
                 check.result = replace(
                     check.result, note=result.note or _UNFINISHED, lacks_only_cross_check=True
                 )
-    replayed = check.replayer.summary if check.replayer else None
-    summary = replace(check.summary, new_interpreter=replayed)
+    summary = replace(check.summary, new_interpreter=check.new_interpreter_summary())
     return replace(check.result, cross_check=None if summary == verdicts.CrossCheck() else summary)
 
 
@@ -208,6 +215,7 @@ def _needs_new_interpreter(loaded: LoadedSpec) -> bool:
     file = loaded.file
     names = [str(node.module) for node in file.source.find(ast.ImportFrom)]
     names += [alias.name for node in file.source.find(ast.Import) for alias in node.names]
+    names += [node.id for node in file.source.find(ast.Name) if node.id == "__import__"]
     # A user's module may be named like a standard one.
     stateless = _STATELESS_PACKAGES.difference(file.imported, file.executed.external)
     return any(name.partition(".")[0] not in stateless for name in names)
@@ -312,7 +320,10 @@ class _CrossCheck:
         self.result, self.summary = result, verdicts.CrossCheck()
         self.may_end_early = False
         """Whether enough has been compared, and nothing has been found."""
-        self.replayer: Replayer | None = None
+        self._replayer: Replayer | None = None
+        self._unconfirmed: dict[str, Path] = {}
+        """The traces that are yet to be replayed in a new interpreter."""
+        self._is_stopped = False
 
     @cached_property
     def _live(self) -> instance.LiveModule:
@@ -321,13 +332,13 @@ class _CrossCheck:
     def _start_replayer(self) -> Replayer | None:
         """Return the replayer, if the spec needs a new interpreter."""
         loaded = self._spec.loaded
-        if self.replayer is None and _needs_new_interpreter(loaded):
+        if self._replayer is None and _needs_new_interpreter(loaded):
             from modelcheck.runner.new_interpreter.replay import Replayer  # seldom needed
 
             rewrite = processes.rewrite if self._live.spec.layouts else rules.rewrite
             same = _instrumentation(loaded, rewrite, {})._replace(expands=self._live.is_expanded)
-            self.replayer = Replayer(self._live, loaded.file.executed, same)
-        return self.replayer
+            self._replayer = Replayer(self._live, loaded.file.executed, same)
+        return self._replayer
 
     def replay_traces(self) -> None:
         """Replay each counterexample and witness, and withdraw those that CPython does not take."""
@@ -342,15 +353,34 @@ class _CrossCheck:
         failed = [name for name, path in paths.items() if not self._replays(path)]
         if failed:
             self._withdraw_traces(failed)
-        remaining = {name: path for name, path in paths.items() if name not in failed}
-        if remaining and (replayer := self._start_replayer()):
-            for name, difference in replayer.replay(remaining).items():
+        if _needs_new_interpreter(self._spec.loaded):
+            self._unconfirmed = {name: path for name, path in paths.items() if name not in failed}
+
+    def replay_in_new_interpreter(self) -> None:
+        """Withdraw the traces that do not recur there.  Follows `replay_traces`."""
+        if self._unconfirmed and (replayer := self._start_replayer()):
+            for name, difference in replayer.replay(self._unconfirmed).items():
                 self._record(difference, is_new_interpreter=True)
                 self._withdraw_traces([name])
+            self._unconfirmed = {}
 
-    def _withdraw_traces(self, failed: Collection[str | None]) -> None:
-        unknown = verdicts.Inconclusive(verdicts.Reason.CROSS_CHECK)
-        result = withdraw(self.result, verdicts.Reason.CROSS_CHECK)
+    def stop_new_interpreter(self, reason: verdicts.Reason) -> None:
+        """After a limit, withdraw what has differed in one interpreter, but was not yet judged."""
+        if self._replayer is not None:
+            self._is_stopped = True
+            if self._replayer.suspects:
+                self._withdraw_traces(self._replayer.suspects, reason)
+
+    def new_interpreter_summary(self) -> verdicts.NewInterpreter | None:
+        summary = None if self._replayer is None else self._replayer.summary
+        if self._unconfirmed or self._is_stopped:
+            return replace(summary or verdicts.NewInterpreter(), gap="the check was stopped")
+        return summary
+
+    def _withdraw_traces(
+        self, failed: Collection[str | None], reason: verdicts.Reason = verdicts.Reason.CROSS_CHECK
+    ) -> None:
+        unknown, result = verdicts.Inconclusive(reason), withdraw(self.result, reason)
         self.result = replace(
             result,
             properties=tuple(
@@ -500,12 +530,8 @@ class _CrossCheck:
             for claim in self._module.claims
             if claim.kind in INVARIANT_KINDS and claim.name in checked - failing
         ]
-        try:
-            finding = replayer.sample(
-                engine, invariants, self.result.statistics.depth, is_all=is_all
-            )
-        finally:
-            self.may_end_early = not replayer.is_confirming
+        self.may_end_early = True
+        finding = replayer.sample(engine, invariants, self.result.statistics.depth, is_all=is_all)
         if finding is not None:
             self.result = withdraw(self.result, verdicts.Reason.CROSS_CHECK)
         if isinstance(finding, Difference):

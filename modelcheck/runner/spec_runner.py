@@ -323,8 +323,9 @@ def violation_keeper(spec: PreparedSpec, budget: int | None) -> Callable[[Result
     def send_to_supervisor(result: Result) -> None:
         from modelcheck.runner.cross_check import cross_check  # not needed before
 
-        is_replayed = budget != 0 and result.violations
-        keep(cross_check(spec, result, verdicts.NO_LIMITS) if is_replayed else result)
+        if budget != 0 and result.violations:
+            result = cross_check(spec, result, verdicts.NO_LIMITS, is_provisional=True)
+        keep(result)
 
     return send_to_supervisor if keeps_outcome() and not spec.is_variant else None
 

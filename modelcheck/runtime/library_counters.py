@@ -297,7 +297,10 @@ class LibraryCounters:
         self.has_libraries = bool(libraries)
 
     def __getstate__(self) -> dict[str, object]:
-        """Pickle the analysis without the trees.  If no state has needed it, all zeros are kept."""
+        """Pickle the analysis without the trees.
+
+        If no state has needed it, the copy knows no library's source, and so keeps their zeros.
+        """
         names = self._libraries if "_uses" in vars(self) else ()
         return {**vars(self), "_libraries": dict.fromkeys(names)}
 

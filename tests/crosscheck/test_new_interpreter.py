@@ -13,6 +13,7 @@ from textwrap import dedent, indent
 
 import pytest
 
+from modelcheck.limits import TimeLimitExceeded
 from modelcheck.runner.new_interpreter import replay
 
 IMPORTS = """\
@@ -85,9 +86,9 @@ def summary(done):
     return done.json["cross_check"]["new_interpreter"]
 
 
-def check_in_process_of_its_own(path, **variables):
+def check_in_process_of_its_own(path, *flags, **variables):
     environment = {**os.environ, "PYTHONPATH": str(path.parents[1] / "site-packages"), **variables}
-    command = [sys.executable, "-m", "modelcheck", "check", "--json", path]
+    command = [sys.executable, *flags, "-m", "modelcheck", "check", "--json", path]
     done = subprocess.run(command, env=environment, capture_output=True, check=False)
     return done.returncode, json.loads(done.stdout)["cross_check"]["new_interpreter"]
 
@@ -372,6 +373,69 @@ def test_the_rules_of_the_language_apply_there_too(case, spec, check, write):
     done = check(spec(members, library="def limit(): return 2", top=top))
     assert (done.code, summary(done)["differs"], summary(done)["gap"]) == (0, False, None)
     assert summary(done)["steps"] > 1
+
+
+@pytest.mark.thorough
+def test_an_inherited_default_stays_whole_for_its_base(write, check, spec):
+    base = spec(
+        """
+        todo: list[int] = [1, 2]
+        @action
+        def work(self): require(len(self.todo) >= mailroom.limit()); self.todo.pop()
+        @invariant
+        def claim(self): return Post.todo == [1, 2]
+        """,
+        library="def limit(): return 1",
+    )
+    path = write(base, f"{base.read_text()}\nclass Heir(Post):\n    spare: int = 0\n")
+    done = check(f"{path}::Heir")
+    assert (done.code, summary(done)["steps"] > 2) == (0, True)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("claim", "code"), [("self.seen is not False", 0), ("not self.seen", 12)])
+def test_a_library_that_notices_a_fork_keeps_its_verdict(claim, code, spec, check):
+    library = "import os\nPID = os.getpid()\ndef post(): pass\n"
+    library += "def has_mail(): return os.getpid() == PID\n"
+    members = HIDES + "@cover\ndef looked(self): return self.phase == 3\n"
+    done = check(spec(members, f"@invariant\ndef claim(self): return {claim}\n", library=library))
+    assert (done.code, summary(done)["differs"]) == (code, False)
+
+
+@pytest.mark.thorough
+def test_an_argument_that_differs_in_each_process_withdraws_no_violation(spec, check):
+    members = """
+        seen: bool | None = None
+        @action
+        def ping(self, node: str): require(node in mailroom.NODES); self.seen = True
+    """
+    done = check(spec(members, NEVER_FULL, library="import os\nNODES = [str(os.getpid())]"))
+    assert (done.code, summary(done)["traces"]) == (12, 0)
+    assert summary(done)["gap"] == f"`ping('{os.getpid()}')` cannot be repeated"
+
+
+@pytest.mark.thorough
+def test_a_claim_that_cannot_be_evaluated_there_is_not_counted_as_recurring(spec, check):
+    claim = "@step_invariant\ndef claim(self): return not happened(self.look)\n"
+    done = check(spec(INVENTS, claim))
+    assert (summary(done)["traces"], summary(done)["gap"]) == (0, "`claim` cannot be repeated")
+
+
+@pytest.mark.thorough
+def test_a_limit_withdraws_a_trace_that_has_failed_once(spec, check, monkeypatch):
+    def run_out_of_time(*_):
+        raise TimeLimitExceeded
+
+    monkeypatch.setattr(replay.Replayer, "_run_alone", run_out_of_time)
+    done = check(spec(INVENTS, NEVER_FULL))
+    assert (done.code, summary(done)["gap"]) == (20, "the check was stopped")
+
+
+@pytest.mark.thorough
+def test_the_new_interpreter_omits_assertions_if_the_search_does(spec):
+    path = spec(COUNTS, library="def limit():\n    assert False\n    return 2")
+    code, report = check_in_process_of_its_own(path, "-O")
+    assert (code, report["gap"]) == (0, None)
 
 
 STORES = """

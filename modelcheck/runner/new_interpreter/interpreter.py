@@ -10,8 +10,8 @@ import io
 import marshal
 import pickle
 import sys
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from contextlib import chdir, contextmanager
 from dataclasses import dataclass, replace
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
@@ -26,9 +26,10 @@ from modelcheck.crosscheck.rules import Namespace
 from modelcheck.crosscheck.values import PyObject
 from modelcheck.host.overrun import enforced
 from modelcheck.host.supervisor import Child, ProgressCallback, can_fork, single_call
+from modelcheck.runner.new_interpreter.first_instance import FirstInstance
 
-_LIMIT_S: Final = 60.0
-"""An import or a path may block, as on a lock that the search's process holds."""
+_IMPORT_LIMIT_S, _PATH_LIMIT_S = 15.0, 60.0
+"""Either may block, as on a lock that the search's process holds."""
 _PADDING_OBJECTS: Final = 2000
 
 
@@ -65,31 +66,33 @@ class Program:
 
 
 def _already_executed(*_: object) -> Sequence[Namespace]:
+    """Refuse to execute the file again, as a second instance with an uncopyable default would."""
     raise Undecidable
 
 
 def follow_paths(
-    serialised: bytes, wanted: Iterable[paths.Path], seed: int, _: ProgressCallback
+    serialised: bytes, wanted: Sequence[paths.Path], seed: int, _: ProgressCallback
 ) -> Iterator[paths.Outcome]:
     """Yield the outcome of each path, or only of the first if this process cannot fork.
 
+    The last path needs no fork, which a library may notice by its process id.
     Requires: no code of the user's has run in this process.
     Raises: `ReplayError`; `ChildCrash`.
     """
     # Like the hash seed, this varies the order of a set: that of objects that hash by address.
     padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # noqa: F841, S311
     program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
-    with _guarded("the import"):
+    with _guarded("the import", _IMPORT_LIMIT_S):
         module = LiveModule(replace(program.spec, execute=_Importer(program).execute))
         module.spec = program.spec
-        live = paths.FirstInstance(module)
+        live = FirstInstance(module)
 
     def follow(path: paths.Path) -> paths.Outcome:
-        with _guarded("the comparison"):
+        with _guarded("the comparison", _PATH_LIMIT_S):
             return paths.follow(live, path)
 
     for path in wanted:
-        if not can_fork():
+        if path is wanted[-1] or not can_fork():
             yield follow(path)
             return
         with Child(single_call(follow, path), is_interruptible=False) as fork:
@@ -97,10 +100,10 @@ def follow_paths(
 
 
 @contextmanager
-def _guarded(subject: str) -> Generator[None]:
+def _guarded(subject: str, limit_s: float) -> Generator[None]:
     """Bound the time of a block, and keep the user's exception classes out of the parent."""
     try:
-        with enforced(_LIMIT_S):
+        with enforced(limit_s):
             yield
     except (Exception, Undecidable) as error:  # noqa: BLE001  # user code may raise anything
         message = f"{subject} raises {type(error).__name__} there"
@@ -123,7 +126,8 @@ class _Importer:
         sys.meta_path.insert(0, self)
         sys.dont_write_bytecode = True
         sys.modules[name] = main
-        cast("_CodeLoader", spec.loader).exec_module(main)
+        with chdir("."):  # As in the search, the import cannot change the working directory.
+            cast("_CodeLoader", spec.loader).exec_module(main)
         sys.modules[name] = namesake or main  # A spec may be called `queue.py`.
         others = filter(None, map(sys.modules.get, self._program.modules[1:]))
         for (module, variable), qualified in self._program.class_names.items():

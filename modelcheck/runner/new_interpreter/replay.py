@@ -2,22 +2,23 @@
 
 Processes differ in harmless ways too: in the order of a set, or in an address or a process id that
 a field holds.  And a search's hash seed is usually random, so no other process can have it.  A
-difference therefore counts only if every one of ten interpreters, each with another seed, shows
-it.  That is paid for only after the first has shown one.  A false invariant needs no such control:
-the steps that lead to it are a counterexample under that interpreter's seed.
+difference therefore counts only if ten interpreters, each with another seed, all show it in the
+same state.  That is paid for only after the first has shown one.  A false invariant needs no such
+control: the steps that lead to it are a counterexample under that interpreter's seed.
 """
 
 from __future__ import annotations
 
 import marshal
 import os
-from collections.abc import Iterator, Mapping, Sequence
+import sys
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from math import inf
 from random import Random
-from typing import Final, TypeVar
+from typing import Final
 
 from modelcheck.crosscheck.instance import LiveInstance, LiveModule, Move, Undecidable
 from modelcheck.crosscheck.interface import Difference, Engine
@@ -29,13 +30,12 @@ from modelcheck.crosscheck.paths import (
     random_paths,
     with_exact_moves,
 )
-from modelcheck.host.supervisor import Child, ChildCrash, start_environment
+from modelcheck.crosscheck.values import OPAQUE
+from modelcheck.host.supervisor import Child, ChildCrash, ChildOverrun, start_environment
 from modelcheck.loader.execution import ExecutedModule
 from modelcheck.loader.syntax.canonical_iteration import Instrumentation
 from modelcheck.runner.new_interpreter.interpreter import Program, ReplayError, follow_paths
 from modelcheck.semantics.results.verdict import NewInterpreter
-
-_K = TypeVar("_K")
 
 _PATHS: Final = 40
 _WORK: Final = 150_000
@@ -44,16 +44,15 @@ _STEP_OVERHEAD: Final = 100
 _MIN_STEPS: Final = 100
 _STARTS_WITHOUT_FORK: Final = 4
 """Without `fork`, each path needs an interpreter of its own, so only so many are sampled."""
-_MAX_FINDINGS: Final = 8
+_MAX_FINDINGS: Final = 4
 """The findings among the sampled paths that are looked into."""
 _SEEDS_FOR_ALL: Final = 4
 _SAMPLE_SEEDS: Final = range(1, _SEEDS_FOR_ALL + 2)
 """One more than are needed, since the search may have had one of them."""
 _CONTROL_SEEDS: Final = range(11, 20)
 
-_LIMIT_REACHED: Final = "a limit was reached"
-_NOT_REPEATABLE: Final = "a step or claim cannot be repeated there"
 _VARIES: Final = "a step depends on the process, as the order of a set does"
+_BLOCKED: Final = "the import or a step does not end there"
 
 
 class Replayer:
@@ -76,138 +75,147 @@ class Replayer:
             {name: marshal.dumps(code) for name, code in codes.items()},
             class_names,
         )
-        self._module, self._environment = module, start_environment()
+        self._module = module
+        self._environment = {
+            **start_environment(),
+            "PYTHONOPTIMIZE": str(sys.flags.optimize),
+            "PYTHONWARNINGS": ",".join(sys.warnoptions),
+        }
         setting = self._environment.get("PYTHONHASHSEED", "")
-        self._own_seed = [int(setting)] if setting.isdecimal() else []
-        """The search's seed, if the environment has fixed it."""
+        self._search_seed = int(setting) if setting.isdecimal() else None
+        self._is_broken = False
+        """Whether an interpreter has failed, as the next one would."""
         self.summary = NewInterpreter()
-        self.is_confirming = False
-        """Whether a sampled path has a finding, so that a limit must not end in a green result."""
+        self.suspects: set[str | None] = set()
+        """The names of the traces with a finding that may yet count; `None` for a sampled path."""
 
-    def replay(self, traces: Mapping[_K, Path]) -> dict[_K, Difference]:
+    def replay(self, traces: Mapping[str, Path]) -> dict[str, Difference]:
         """Return a difference for each trace that does not recur."""
-        seed = [*self._own_seed, *_SAMPLE_SEEDS][0]
-        traces, outcomes = self._disambiguate(traces, self._run(traces, seed), seed)
-        failed, passed = self._confirm(traces, outcomes, _CONTROL_SEEDS)
-        passed += sum(x.is_complete and not x.has_finding for x in outcomes.values())
-        self.summary = replace(self.summary, traces=passed)
+        seed = _SAMPLE_SEEDS[0] if self._search_seed is None else self._search_seed
+        outcomes = dict(zip(traces, self._run([*traces.values()], seed), strict=False))
+        self.suspects = {name for name, outcome in outcomes.items() if outcome.has_finding}
+        failed: dict[str, Difference] = {}
+        for name, first in outcomes.items():
+            path = traces[name]
+            outcome = self._confirm(path, first, seed) if first.has_finding else first
+            if outcome.difference is not None:
+                failed[name] = outcome.difference
+                continue
+            self.suspects.discard(name)
+            if field := self._uncompared_field(path):
+                self._note_gap(f"`{field}` cannot be read there")
+            elif outcome.is_as_expected:
+                self.summary = replace(self.summary, traces=self.summary.traces + 1)
         return failed
+
+    def _uncompared_field(self, trace: Path) -> str | None:
+        """Return a field without a plain value, if only its fields show that a trace recurs."""
+        if trace.goal is not None or any(step.target is None for step in trace.steps):
+            return None
+        columns = zip(*(step.target or () for step in trace.steps), strict=True)
+        rows = zip(self._module.spec.fields, columns, strict=False)
+        return next((name for name, values in rows if OPAQUE in values), None)
 
     def sample(
         self, engine: Engine, invariants: Sequence[Invariant], depth: int, *, is_all: bool
     ) -> Difference | Path | None:
         """Follow random paths; return a counterexample, or else a difference from the engine."""
-        seeds = [seed for seed in _SAMPLE_SEEDS if seed not in self._own_seed]
         live = LiveInstance(self._module)
         with suppress(Undecidable):
             live.call(Move(None))
         steps = max(_WORK // (_STEP_OVERHEAD + len(live.parts)), _MIN_STEPS)
         budget = PathBudget(_PATHS, 2 * depth + 6, steps, inf if is_all else steps)
+        seeds = [seed for seed in _SAMPLE_SEEDS if seed != self._search_seed]
         for seed in seeds[: _SEEDS_FOR_ALL if is_all else 1]:
             chosen = random_paths(engine, budget, Random(seed))  # noqa: S311  # reproducible
-            paths = {n: Path(path, None, invariants) for n, path in enumerate(chosen)}
+            paths = [Path(path, None, invariants) for path in chosen]
             outcomes = self._run(paths, seed, _STARTS_WITHOUT_FORK)
             self.summary = replace(
                 self.summary,
                 paths=self.summary.paths + len(outcomes),
-                steps=self.summary.steps + sum(outcome.length for outcome in outcomes.values()),
+                steps=self.summary.steps + sum(outcome.length for outcome in outcomes),
                 hash_seeds=(*self.summary.hash_seeds, seed),
             )
-            self.is_confirming = True
-            if finding := self._first_finding(paths, outcomes, seed):
-                return finding
-            self.is_confirming = False
+            self.suspects.add(None)
+            for path, first in _best_findings(paths, outcomes):
+                outcome = self._confirm(
+                    path._replace(steps=path.steps[: first.length]), first, seed
+                )
+                if outcome.has_finding:
+                    return outcome.counterexample or outcome.difference
+            self.suspects.remove(None)
         return None
 
-    def _first_finding(
-        self, paths: Mapping[int, Path], outcomes: Mapping[int, Outcome], seed: int
-    ) -> Difference | Path | None:
-        """Look into the shortest findings, beginning with the counterexamples."""
-        failing = [key for key, outcome in outcomes.items() if outcome.has_finding]
-        failing.sort(key=lambda key: (outcomes[key].counterexample is None, outcomes[key].length))
-        outcomes = {key: outcomes[key] for key in failing[:_MAX_FINDINGS]}
-        paths = {
-            key: paths[key]._replace(steps=paths[key].steps[: outcome.length])
-            for key, outcome in outcomes.items()
-        }
-        paths, outcomes = self._disambiguate(paths, outcomes, seed)
+    def _confirm(self, path: Path, outcome: Outcome, seed: int) -> Outcome:
+        """Return the outcome of a path with a finding, without the parts that do not count."""
+        # A move may have got the wrong one of two equal objects, and an error may be the engine's
+        # own.  So such a path counts only in the form in which an instance follows it here.
+        if outcome.is_ambiguous or (path.goal and path.goal.error):
+            if (exact := with_exact_moves(self._module, path)) is None:
+                return self._undecided(
+                    f"`{path.steps[outcome.length - 1].move}` cannot be repeated"
+                )
+            path, outcome = exact, self._run_alone(exact, seed)
         # Other claims were evaluated on the way, and may have disturbed the instance.
-        found = {key: x.counterexample for key, x in outcomes.items() if x.counterexample}
-        for key, outcome in self._run(found, seed).items():
-            if outcome.is_complete and not outcome.has_finding:
-                return found[key]
-        moves_only = {key: path._replace(invariants=()) for key, path in paths.items()}
-        failed, passed = self._confirm(moves_only, outcomes, [*self._own_seed, *_CONTROL_SEEDS])
-        if passed:
-            self._note_gap(_VARIES)
-        return min(failed.values(), key=lambda difference: len(difference.moves), default=None)
+        if outcome.counterexample and self._run_alone(outcome.counterexample, seed).is_as_expected:
+            return outcome
+        if outcome.difference is None:
+            return replace(outcome, counterexample=None)
+        known = () if self._search_seed is None else (self._search_seed,)
+        for control_seed in (*known, *_CONTROL_SEEDS):
+            control = self._run_alone(path._replace(invariants=()), control_seed)
+            if control.is_as_expected and path.goal is not None:
+                return control
+            if _essence(control) != _essence(outcome):
+                return self._undecided(_VARIES)
+        return Outcome(outcome.length, outcome.difference)
 
-    def _disambiguate(
-        self, paths: Mapping[_K, Path], outcomes: Mapping[_K, Outcome], seed: int
-    ) -> tuple[dict[_K, Path], dict[_K, Outcome]]:
-        """Repeat the findings that may be due to a wrong object, or to the engine's own rules.
+    def _run_alone(self, path: Path, seed: int) -> Outcome:
+        """Return the outcome of a path in an interpreter that has not forked."""
+        return next(iter(self._run([path], seed)), None) or self._undecided(_BLOCKED)
 
-        Only those are kept whose path an instance in this process follows.
-        """
-        certain, exact = dict[_K, Outcome](), dict[_K, Path]()
-        for key, outcome in outcomes.items():
-            if not (outcome.has_finding and (outcome.is_ambiguous or paths[key].goal)):
-                certain[key] = outcome
-            elif (path := with_exact_moves(self._module, paths[key])) is None:
-                self._note_gap(_NOT_REPEATABLE)
-            else:
-                exact[key] = path
-        return {**paths, **exact}, certain | self._run(exact, seed)
-
-    def _confirm(
-        self, paths: Mapping[_K, Path], outcomes: Mapping[_K, Outcome], seeds: Sequence[int]
-    ) -> tuple[dict[_K, Difference], int]:
-        """Return the differences that all `seeds` repeat, and how many vanish under some seed."""
-        pending = {key: x.difference for key, x in outcomes.items() if x.difference}
-        passed = 0
-        for seed in seeds:
-            repeated = self._run({key: paths[key] for key in pending}, seed)
-            for key in [*pending]:
-                outcome = repeated.get(key, Outcome(0, is_complete=False))
-                if outcome.difference is None:
-                    passed += outcome.is_complete
-                    del pending[key]
-                elif self._essence(outcome.difference) != self._essence(pending[key]):
-                    self._note_gap(_VARIES)
-                    del pending[key]
-        return pending, passed
-
-    def _essence(self, difference: Difference) -> tuple[object, ...]:
-        """Leave out an exception's text, which may have an address."""
-        is_field = difference.subject in self._module.spec.fields
-        return difference.subject, len(difference.moves), is_field and difference.python
-
-    def _run(
-        self, paths: Mapping[_K, Path], seed: int, max_starts: int | None = None
-    ) -> dict[_K, Outcome]:
-        """Return the outcomes under a hash seed; note a gap for any that is missing or partial."""
-        outcomes, wanted, gap = list[Outcome](), [*paths.values()], self.summary.gap
-        self._note_gap(_LIMIT_REACHED)  # until the last one has arrived
-        try:
-            for _ in range(max_starts or len(wanted)):
-                outcomes += self._start(wanted[len(outcomes) :], seed)
-        except (ReplayError, ChildCrash, OSError, RecursionError) as error:
-            gap = str(error)
-        self.summary = replace(self.summary, gap=gap)
-        if not all(outcome.is_complete for outcome in outcomes):
-            self._note_gap(_NOT_REPEATABLE)
-        return dict(zip(paths, outcomes, strict=False))
-
-    def _start(self, paths: Sequence[Path], seed: int) -> Iterator[Outcome]:
-        if not paths:
-            return
-        work = partial(follow_paths, self._program.serialise(), paths, seed)
+    def _run(self, paths: Sequence[Path], seed: int, max_starts: float = inf) -> list[Outcome]:
+        """Return the outcomes of the first paths; note a gap if one fails or is undecided."""
+        outcomes, starts = list[Outcome](), 0
         environment = {**self._environment, "PYTHONHASHSEED": str(seed)}
-        with (
-            open(os.devnull, "wb") as output,  # noqa: PTH123  # not a path on Windows
-            Child(work, is_interruptible=False, output=output, environment=environment) as child,
-        ):
-            yield from child.results()
+        try:
+            while len(outcomes) < len(paths) and starts < max_starts and not self._is_broken:
+                starts += 1
+                work = partial(
+                    follow_paths, self._program.serialise(), paths[len(outcomes) :], seed
+                )
+                with (
+                    open(os.devnull, "wb") as null,  # noqa: PTH123  # not a path on Windows
+                    Child(
+                        work, is_interruptible=False, output=null, environment=environment
+                    ) as new,
+                ):
+                    outcomes += new.results()
+        except (ReplayError, ChildCrash, OSError, RecursionError) as error:
+            self._note_gap(_BLOCKED if isinstance(error, ChildOverrun) else str(error))
+            self._is_broken = True
+        for subject in filter(None, (outcome.undecided for outcome in outcomes)):
+            self._note_gap(f"{subject} cannot be repeated")
+        return outcomes
+
+    def _undecided(self, reason: str) -> Outcome:
+        self._note_gap(reason)
+        return Outcome(undecided=reason)
 
     def _note_gap(self, reason: str) -> None:
         self.summary = replace(self.summary, gap=self.summary.gap or reason)
+
+
+def _best_findings(
+    paths: Sequence[Path], outcomes: Sequence[Outcome]
+) -> list[tuple[Path, Outcome]]:
+    """Return a few paths with findings: counterexamples first, and then by length."""
+    found = [pair for pair in zip(paths, outcomes, strict=False) if pair[1].has_finding]
+    found.sort(key=lambda pair: (pair[1].counterexample is None, pair[1].length))
+    return found[:_MAX_FINDINGS]
+
+
+def _essence(outcome: Outcome) -> object:
+    """Return where an outcome differs, but not an exception's text, which may have an address."""
+    found = outcome.difference
+    return None if found is None else (found.subject, len(found.moves), outcome.values)

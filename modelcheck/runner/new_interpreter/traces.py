@@ -33,6 +33,10 @@ def to_verdict(path: Path, module: Module, classes: Mapping[str, type]) -> tuple
                 return values.Record(type_name, tuple(parts), tuple(parts.values()))
             case plain.Entries(pairs):
                 return values.MapValue((convert(key), convert(item)) for key, item in pairs)
+            case plain.NamedItems() if names := getattr(
+                classes.get(value.type_name), "_fields", ()
+            ):
+                return values.Record(value.type_name, names, tuple(map(convert, value)))
             case tuple():
                 return tuple(map(convert, value))
             case frozenset():
