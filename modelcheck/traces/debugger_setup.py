@@ -23,6 +23,7 @@ from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import Value
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
+from modelcheck.runtime.profilers import restore_profiler
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.source.frozen import frozen
@@ -57,7 +58,7 @@ class DebugCall:
             except BaseException:  # noqa: BLE001  # the trace has the error, even a `SystemExit`
                 return
             finally:
-                sys.setprofile(previous)
+                restore_profiler(previous)
 
 
 def prepare_step(program: Program, trace: Trace, number: int) -> DebugCall | RejectedStep:

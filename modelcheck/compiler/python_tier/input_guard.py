@@ -57,6 +57,7 @@ from modelcheck.compiler.python_tier.input_sources import (
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
+from modelcheck.runtime.profilers import add_profiler, restore_profiler
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
@@ -122,8 +123,7 @@ class InputGuard:
 
     def call(self, function: Callable[..., PyObject], /, *arguments: PyObject) -> PyObject:
         """Return the result of spec code.  Raises: what it raises; `SpecError`."""
-        previous = sys.getprofile()
-        sys.setprofile(self._profile)
+        previous = add_profiler(self._profile)
         try:
             return function(*arguments)
         finally:
@@ -162,10 +162,7 @@ class InputGuard:
 
     def _finish(self, previous: PyObject) -> None:
         """Restore the `previous` profiler, reset the state of the call, and raise its refusal."""
-        if hasattr(previous, "enable"):  # `cProfile`, whose object is not a profile function
-            previous.enable()
-        else:
-            sys.setprofile(previous)
+        restore_profiler(previous)
         refusal = self._refusal
         self._refusal = None
         self._is_seeded = False

@@ -11,7 +11,6 @@ fails.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Collection, Sequence
 from dataclasses import field
 from itertools import islice
@@ -34,6 +33,7 @@ from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
 from modelcheck.logs.events import ANY, LogEvent, Observation, all_match, matches
+from modelcheck.runtime.profilers import profiling
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.frozen import frozen
@@ -161,12 +161,8 @@ class _CallRecorder:
                 arguments = map(frame.f_locals.get, code.co_varnames[: code.co_argcount])
                 self.calls.append(RecordedCall(index, code, tuple(arguments)))
 
-        previous = sys.getprofile()
-        sys.setprofile(profile)
-        try:
+        with profiling(profile):
             _run(plain, move)
-        finally:
-            sys.setprofile(previous)
 
 
 class _Cut:

@@ -55,6 +55,7 @@ from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.defaults import find_sentinels, named_globals
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription
+from modelcheck.runtime.profilers import profiling
 from modelcheck.runtime.structure import (
     PyObject,
     attributes_of,
@@ -186,17 +187,15 @@ class _UseGuard:
         """Return `run()`.  Raises: `SpecError` if code runs that names an unwatchable object."""
         called: dict[CodeType, None] = {}
 
-        def note_call(frame: types.FrameType, event: PyObject, argument: object) -> PyObject:
-            if frame.f_globals.get("__name__") in self._user_modules:
+        # It is no trace function, since coverage tools and debuggers replace those in mid-run.
+        def note_call(frame: types.FrameType, event: str, _: object) -> None:
+            if event == "call" and frame.f_globals.get("__name__") in self._user_modules:
                 called[frame.f_code] = None
-            return previous and previous(frame, event, argument)  # such as a debugger
 
-        previous = sys.gettrace()
-        sys.settrace(note_call)
         try:
-            return run()
+            with profiling(note_call):
+                return run()
         finally:  # The use explains any other error, so it takes precedence.
-            sys.settrace(previous)
             for code in called:
                 for word in (code, *code.co_names, *code.co_consts):
                     if error := self.forbidden.get(word):
