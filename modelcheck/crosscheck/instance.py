@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import Field, dataclass, field
+from enum import Enum
 from functools import cached_property
 from operator import attrgetter
 from random import Random
@@ -280,15 +282,38 @@ class LiveInstance:
         rules.assign_defaults(self.root, (*own, *default_components(module.cls)), module.sentinels)
         self.moves: list[Move] = []
         self.fields: tuple[values.Plain, ...] = ()
-        self.parts: list[tuple[values.Plain, values.PyObject]] = []
-        """Every object within the fields, with its value."""
+        self._parts: list[tuple[values.Plain, values.PyObject]] | None = []
+        """The cache of `parts`."""
         self._depends_on_reading = module.spec.is_python_tier
         """Whether reading the fields may affect a later move, by its arguments or zero counts."""
+        self._has_finalisers = False
         self._behind: LiveInstance | None = None
         self._call: Call | None = None
         self._wanted: list[Pick] = []
         self._random: Random | None = None
         self.run(module.processes.start, [self.root])
+
+    @property
+    def parts(self) -> list[tuple[values.Plain, values.PyObject]]:
+        """Every object within the fields, with its value.  A call may empty the list."""
+        if self._parts is None:
+            reader = values.Reader()
+            for name in self.module.spec.fields if self.moves else ():
+                with suppress(AttributeError):  # A call that has failed may have deleted it.
+                    reader.read_field(self.field(name))
+            self._parts = reader.parts
+        return self._parts
+
+    @property
+    def _observes_deaths(self) -> bool:
+        """Whether the state may have a weak reference or a `__del__`."""
+        return self.module.spec.has_graphs or self._has_finalisers
+
+    def _release_parts(self) -> None:
+        """Let an object die with the spec's last reference to it, if the spec could notice."""
+        if self._observes_deaths:
+            (self._parts or []).clear()  # in place, since callers may still have the list
+            self._parts = None
 
     def field(self, name: str) -> object:
         """Return the object in the field with this dotted name."""
@@ -333,7 +358,7 @@ class LiveInstance:
         call, changes = Call(move._replace(picks=())), self.module.processes.changes(self.root)
         try:
             self.begin(call, move, random)
-            self.run(self.method(move.action), call.arguments)
+            self._run_action(call)
             if reads_fields:
                 self._read_fields()
         except Disabled:
@@ -350,8 +375,24 @@ class LiveInstance:
         if self.module.processes.changes(self.root) != changes:
             unread = 0 if self._depends_on_reading else len(self.moves) - 1
             earlier = self.module.replay(self.moves, unread)
-            self.module, self.root, self.parts = earlier.module, earlier.root, earlier.parts
+            self.module, self.root, self._parts = earlier.module, earlier.root, earlier.parts
         return call
+
+    def _run_action(self, call: Call) -> None:
+        """Call the method.  As for any caller, its arguments live until it returns."""
+        arguments = call.arguments
+        call.arguments = [*map(self._to_record, arguments, call.move.arguments)]
+        self._release_parts()
+        self.run(self.method(call.move.action), arguments)
+
+    def _to_record(self, obj: object, value: values.Plain) -> object:
+        """Return what a `Call` keeps of an object: a stand-in, if its death may be noticed."""
+        if not self._observes_deaths or is_a(obj, (Sort, Enum)):
+            return obj
+        try:
+            return value if self._has_finalisers else self.build(value)
+        except Undecidable:
+            return value
 
     def _library_counters(self) -> set[int]:
         spec = self.module.spec
@@ -366,7 +407,10 @@ class LiveInstance:
             if counters and all(name != layout.name for layout in self.module.spec.layouts):
                 self._depends_on_reading = True
                 rules.drop_zero_counts(counters, self._library_counters)
-        self.fields, self.parts = tuple(fields), reader.parts
+        self.fields, self._parts = tuple(fields), reader.parts
+        if self.module.spec.is_python_tier:
+            classes = {type(obj) for _, obj in reader.parts}
+            self._has_finalisers |= any(hasattr(cls, "__del__") for cls in classes)
 
     def begin(self, call: Call, move: Move, random: Random | None = None) -> None:
         """Give `call` the arguments of a move, and record its choices from now on."""
@@ -378,7 +422,10 @@ class LiveInstance:
     def evaluate(self, claim: str, arguments: Sequence[values.Plain]) -> bool:
         """Return the value of a claim.  Raises: what the claim raises; `Undecidable`."""
         live = self.module.replay(self.moves) if self.module.spec.has_impure_claims else self
-        return bool(live.run(live.method(claim), [*map(live.argument, arguments)]))
+        objects = [*map(live.argument, arguments)]
+        if live is not self:
+            live._release_parts()  # noqa: SLF001  # the same class
+        return bool(live.run(live.method(claim), objects))
 
     def run(
         self, method: Callable[..., _T], arguments: Sequence[object], run: Run | None = None
@@ -427,8 +474,9 @@ class LiveInstance:
         call = self._call
         call.move = call.move._replace(picks=(*call.move.picks, pick))
         call.options.append(picks)
-        call.chosen.append(options[picks[pick]])
-        return call.chosen[-1]
+        chosen = options[picks[pick]]
+        call.chosen.append(self._to_record(chosen, pick.value))
+        return chosen
 
     def before(self, state: object) -> object:
         """Implement `old`: a second instance follows this one, one step behind."""
