@@ -16,6 +16,10 @@ other than through a field. `find_sentinels` walks the object graph twice. From 
 reaches both markers. From the class's code, through the globals that this names, it reaches only
 `EMPTY`. So `copy_default` makes a new list and a new second marker, and keeps `EMPTY`.
 
+With `nodes = list(NODES)`, steps may well change the members, and each instance then needs its own.
+So they are sentinels only if the source shows no such change (`member_uses.py`), or if it compares
+them, which no copy would survive.
+
 The walks use `gc.get_referents` and key objects by `id`, since the user's objects may be
 unhashable, or define their own iteration and equality.  `tests/verdicts/test_library_state.py` has
 a test for each way in which they could go wrong:
@@ -31,6 +35,8 @@ from __future__ import annotations
 
 import gc
 import sys
+from abc import ABC
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
@@ -38,10 +44,11 @@ from enum import Enum
 from functools import partial
 from opcode import opmap
 from types import CodeType, FrameType, FunctionType, ModuleType
-from typing import Any, Final
+from typing import Any, Final, Generic
 
 from modelcheck.lang.lazy_annotations import is_annotate_function
 from modelcheck.lang.marks import MARK, Role
+from modelcheck.lang.member_uses import MemberUses
 from modelcheck.lang.order import is_a, is_standard, is_standard_namespace
 from modelcheck.lang.sorts import Sort
 
@@ -54,6 +61,10 @@ _SINGLETONS: Final = (type(None), Enum, Sort)
 _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 """Code with one of these names may get at a module without an `import` statement."""
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
+_MUTABLE_COLLECTIONS: Final = frozenset({list, dict, set, deque})
+_IMMUTABLE: Final = frozenset({bool, int, float, str, bytes, range, tuple, frozenset})
+_PASSIVE_BASES: Final = frozenset({object, tuple, Generic, ABC})
+"""Standard classes whose methods change no instance."""
 
 
 # Copying and assigning defaults
@@ -118,22 +129,79 @@ def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
         x = [EMPTY]         shared, if a method names `EMPTY`
         x = [object()]      shared, since a bare object has nothing but its identity
         x = [Marker()]      copied, since only the field leads to it
-        x = list(NODES)     copied, even if a method names `NODES`: the field has all its items
+        x = list(NODES)     shared, if a method names `NODES` or another default has its items;
+                            but copied if steps may change those, and do not compare them
+
+    If code uses `is`, the last rule also applies to any part that has an `__eq__`.
     """
     defaults = [getattr(owner, name, None) for name in fields]
     parts = _reachable(defaults, _contents)
     candidates = _ids_without_eq(parts)
-    if not candidates:
+    plain = {key for key, part in parts.items() if _is_plain_instance(part)}
+    if not candidates and not plain:
         return {}
     member_ids = set[int]().union(*map(_copied_members, defaults))
     # The classes and functions within the defaults are code too.  But a closure is part of its
     # default, so what it captures is not thereby a sentinel.
     code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
-    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
-    seen_by_code = _reachable([owner, *code], successors)
-    return {
-        key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
-    }
+    successors = partial(_visible_to_code, fields=fields)
+    exposed = named = _reachable([owner, *code], partial(successors, member_ids=set()))
+    if not member_ids.isdisjoint(exposed):
+        named = _reachable([owner, *code], partial(successors, member_ids=member_ids))
+    shared = {key for key in candidates if key in named or type(parts[key]) is object}
+    counts = Counter(key for default in defaults for key in _reachable([default], _contents))
+    if doubtful := {key for key in plain - shared if key in exposed or counts[key] > 1}:
+        functions = [obj for obj in exposed.values() if is_a(obj, FunctionType)]
+        functions = [function for function in functions if not _is_trusted(function.__globals__)]
+        uses = MemberUses(functions)
+        if not uses.uses_identity:
+            doubtful &= candidates
+        changing = _changing([parts[key] for key in doubtful], shared, uses)
+        shared |= (doubtful - changing) | (doubtful & candidates & _compared(functions, uses))
+    return {key: part for key, part in parts.items() if key in shared}
+
+
+def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set[int]:
+    """Return the `id`s of the objects that may change or have a part that may, from `roots` on."""
+
+    def held(obj: object) -> list[object]:
+        attributes = getattr(obj, "__dict__", {})
+        parts = [*_contents(obj), *attributes.values()]
+        data = [part for part in parts if _is_closure(part) or not is_a(part, _CODE + _SINGLETONS)]
+        return [part for part in data if part is not attributes and id(part) not in sentinels]
+
+    holders, changing = defaultdict[int, list[object]](list), list[object]()
+    for obj in _reachable(roots, held).values():
+        if _is_plain_instance(obj):
+            may_change = uses.may_assign(obj)
+        else:
+            may_change = type(obj) not in _IMMUTABLE | _MUTABLE_COLLECTIONS
+        attributes = getattr(obj, "__dict__", {})
+        only_read = {id(part) for name, part in attributes.items() if not uses.may_lend(name)}
+        for part in held(obj):
+            holders[id(part)].append(obj)
+            may_change |= type(part) in _MUTABLE_COLLECTIONS and id(part) not in only_read
+        if may_change:
+            changing.append(obj)
+    return {*_reachable(changing, lambda obj: holders[id(obj)])}
+
+
+def _compared(functions: Iterable[FunctionType], uses: MemberUses) -> set[int]:
+    """Return the `id`s of the members of global collections that are operands of a comparison."""
+    members: list[object] = []
+    for function in functions:
+        for namespace, names in named_globals(function, includes_computed=False):
+            for name, is_indexed in uses.operands:
+                if name in names and type(collection := namespace[name]) in _COLLECTIONS:
+                    has_values = is_indexed and type(collection) is dict
+                    members += collection.values() if has_values else collection
+    return {*map(id, members)}
+
+
+def _is_plain_instance(obj: object) -> bool:
+    """Return whether only code outside the standard library and the checker can change `obj`."""
+    bases = [base for base in type(obj).__mro__ if base not in _PASSIVE_BASES]
+    return bool(bases) and not any(is_standard(it) or _is_checker(it.__module__) for it in bases)
 
 
 def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:

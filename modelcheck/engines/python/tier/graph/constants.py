@@ -13,7 +13,7 @@ Fewer objects are constants while the default of a field is copied for a new ins
     x = [NOBODY]        constant    any other global
 
 A member that code also reaches by another way, such as its own name, is a *sentinel*.  It may be
-compared with `is`, so it is never taken over.
+compared with `is`, so it is never taken over.  `lang/defaults.py` has further cases.
 
 The tests are `test_object_graphs.py` and `test_library_state.py` in `tests/verdicts/`.
 """
@@ -65,7 +65,7 @@ class Constants:
         if id(obj) not in self._snapshot.held:
             return True
         if _defines_eq(obj):
-            return class_of(obj).__hash__ is None
+            return class_of(obj).__hash__ is None and id(obj) not in self._snapshot.sentinels
         return id(obj) in self._taken_over
 
     def _add_constant(self, obj: PyObject) -> Node:

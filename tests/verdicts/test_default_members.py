@@ -1,0 +1,126 @@
+"""The members of a default such as `list(STATES)` are the module's own objects, as in CPython."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+from support.python_tier import PRELUDE, spec_with
+
+LIBRARY: Final = """
+from dataclasses import dataclass
+from typing import NamedTuple
+class State:
+    def __init__(self, name): self.name, self.is_up, self.edges = name, False, {"go": 1}
+    def target(self): return self.edges["go"]
+    def add_edge(self, name): self.edges[name] = 0
+    def start(self): self.is_up = True
+class Box:
+    def __init__(self, items): self.items = items
+@dataclass
+class Row: name: str
+@dataclass(frozen=True)
+class Key: name: str
+class Point(NamedTuple): x: int
+class Job: is_done = False
+STATES, ROWS, KEYS, POINTS = [State("a"), State("b")], [Row("a")], [Key("a")], [Point(1)]
+TABLE, JOBS = {"a": State("a")}, [Job()]
+def first(): return STATES[0]
+def has_member(items, x): return any(x is item for item in items)
+"""
+CYCLE: Final = "self.y = []; self.y.append(self.y)"
+"""Makes the state an object graph."""
+
+
+@pytest.fixture
+def check(
+    mc: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Callable[..., Any]]:
+    """Check that `condition` is never true after `step`, with `LIBRARY` in some place."""
+
+    def run(fields: str, step: str, condition: str, place: str, init: str = "pass") -> Any:
+        folder = tmp_path / place
+        folder.mkdir()
+        (folder / "members.py").write_text(LIBRARY)
+        monkeypatch.syspath_prepend(folder)
+        names = "STATES, ROWS, KEYS, POINTS, TABLE, JOBS, Box, first, has_member"
+        top = LIBRARY if place == "spec" else f"from members import {names}\n"
+        members = f"{fields};;hit = False;;@invariant;;def c(self): return not self.hit"
+        text = spec_with(init, f"{step};;self.hit = {condition}", members)
+        (tmp_path / "spec.py").write_text(PRELUDE + top + text)
+        return mc("check --cross-check all --json", tmp_path / "spec.py")
+
+    yield run
+    sys.modules.pop("members", None)
+
+
+def assert_violated(done: Any) -> None:
+    """The search itself finds the violation, and the cross-check agrees."""
+    assert (done.code, done.verdicts["c"]) == (12, "violated"), done.text
+    cross_check = done.json["cross_check"]
+    assert (cross_check["refuted"], cross_check["disagreement"]) == (None, None)
+
+
+UNCHANGED: Final = {
+    "list": ("x = list(STATES)", "self.x[0] is first()"),
+    "dict": ("x = dict(TABLE)", "has_member(TABLE.values(), self.x['a'])"),
+    "set": ("x = set(STATES)", "first() in self.x"),
+    "keys": ("x = dict.fromkeys(STATES, 0)", "first() in self.x"),
+    "tuple": ("x = (list(STATES), 0)", "self.x[0][0] is first()"),
+    "object": ("x = Box(list(ROWS))", "has_member(ROWS, self.x.items[0])"),
+    "frozen": ("x = list(KEYS)", "first() and self.x[0] is KEYS[0]"),
+    "named_tuple": ("x = list(POINTS)", "first() and self.x[0] is POINTS[0]"),
+    "two_fields": ("x = list(STATES);;z = STATES[0]", "self.z in self.x"),
+    "read_dict": ("x = list(STATES)", "self.x[0].target() == 1 and self.x[0] == first()"),
+}
+
+
+@pytest.mark.mostly_thorough
+@pytest.mark.parametrize(
+    ("place", "init"), [("spec", "pass"), ("site-packages", CYCLE)], ids=["tree", "graph"]
+)
+@pytest.mark.parametrize("kind", UNCHANGED)
+def test_members_that_no_step_changes_keep_their_identity(
+    check: Callable[..., Any], kind: str, place: str, init: str
+) -> None:
+    fields, condition = UNCHANGED[kind]
+    assert_violated(check(fields, "pass", condition, place, init))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("step", "condition"),
+    [
+        ("self.x[0].is_up = True", "self.x[0].is_up"),
+        ("self.x[0].start()", "self.x[0].is_up"),
+        ("self.x[0].add_edge('stop')", "len(self.x[0].edges) == 2"),
+        ("edges = self.x[0].edges;;edges.clear()", "not self.x[0].edges"),
+        ("self.x[0].seen = True", "self.x[0].seen"),
+        ("setattr(self.x[0], 'is_up', True)", "self.x[0].is_up"),
+    ],
+)
+def test_members_that_a_step_changes_are_copied(
+    check: Callable[..., Any], step: str, condition: str
+) -> None:
+    condition += " and self.x[0].name == first().name"
+    assert_violated(check("x = list(STATES)", step, condition, "src"))
+
+
+@pytest.mark.thorough
+def test_a_change_to_other_members_costs_no_identity(check: Callable[..., Any]) -> None:
+    fields, step = "x = list(STATES);;jobs = list(JOBS)", "self.jobs[0].is_done = bool(JOBS)"
+    assert_violated(check(fields, step, "self.x[0] is first()", "spec"))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "condition",
+    ["self.x[0] is STATES[0]", "self.x[0] in STATES", "any(self.x[0] == s for s in STATES)"],
+)
+def test_members_that_are_compared_and_changed_are_refused(
+    check: Callable[..., Any], condition: str
+) -> None:
+    assert "MC402" in check("x = list(STATES)", "self.x[0].start()", condition, "spec").out
