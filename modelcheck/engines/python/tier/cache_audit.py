@@ -108,8 +108,8 @@ class CacheAudit:
     def _line_of_change(self, run: Callable[[], object]) -> Span | None:
         """Repeat a run from the original globals, and return the first line that changes one."""
         monitor = self._instances.monitor
-        can_run_again = monitor.restore()
-        span = self._locator.first_line(run, monitor.changed) if can_run_again else None
+        attempt = choices.Attempt(run, monitor.changed)
+        span = self._locator.bisect_line(lambda: attempt if monitor.restore() else None)
         monitor.restore()  # The repetition has made the change again.
         return span
 

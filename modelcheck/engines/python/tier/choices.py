@@ -21,7 +21,8 @@ from __future__ import annotations
 import io
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from itertools import count
 from types import FrameType
 from typing import Final, NamedTuple, TextIO
 
@@ -42,6 +43,8 @@ from modelcheck.semantics.interpreter.environment import HeldReference
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, Span, runs_generated_code
 
+_LINES_TESTED_IN_TURN: Final = 32
+"""A shorter step is repeated only once, to find the line to blame."""
 MAX_CHOICES: Final = 500
 """The number of choices in one step after which it is taken not to end."""
 _MAX_CACHED_OFFERS: Final = 1 << 16
@@ -250,6 +253,13 @@ class OutputLimiter(io.TextIOBase):
         return len(text)
 
 
+class Attempt(NamedTuple):
+    """A repetition of some code from its start, and the condition that it will make true."""
+
+    run: Callable[[], object]
+    has_happened: Callable[[], object]
+
+
 class Locator:
     """Maps frames to lines of the user's files."""
 
@@ -301,6 +311,35 @@ class Locator:
         elif isinstance(error, RecursionError):
             limit = errors.RECURSION_LIMIT
         return SpecError(errors.EndlessStep(step, limit, span=self.raised_at(error) or default))
+
+    def bisect_line(self, prepare: Callable[[], Attempt | None]) -> Span | None:
+        """Like `first_line`, for a condition that is costly, such as one that reads the state.
+
+        Only the first lines are all tested.  The rest are bisected, with a new attempt from
+        `prepare` for each test.  That returns `None` if the code cannot run again.
+        """
+
+        def search(tested: Container[int]) -> tuple[Span | None, int]:
+            """Test after the lines with these indexes; also return the number of lines."""
+            if (attempt := prepare()) is None:
+                return None, 0
+            indexes = count()
+            span = self.first_line(
+                attempt.run, lambda: next(indexes) in tested and attempt.has_happened()
+            )
+            return span, next(indexes)
+
+        span, line_count = search(range(_LINES_TESTED_IN_TURN))
+        # The last line comes next: if the condition is false there, no line is to blame.
+        low, high, middle = _LINES_TESTED_IN_TURN, line_count, line_count - 1
+        while low < high:
+            found, _ = search({middle})
+            if found:
+                span, high = found, middle
+            else:
+                low = middle + 1
+            middle = (low + high) // 2
+        return span
 
     def first_line(
         self, run: Callable[[], object], has_happened: Callable[[], object]

@@ -38,7 +38,7 @@ from modelcheck.engines.python.state_proxies import STATE_ATTRIBUTE
 from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.bindings import Callee, ReadCache
 from modelcheck.engines.python.tier.cache_audit import result_or_error
-from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, REJECTING_EXCEPTIONS
+from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, REJECTING_EXCEPTIONS, Attempt
 from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import StateWasRead
 from modelcheck.engines.python.tier.runs import MethodRunner
@@ -307,10 +307,16 @@ class ClaimGuard:
             return
         field = self._mutated_field(views)
         for instance in views:
-            self._instances.reset(instance)
-        if field is not None:
+            instances.reset(instance)
+
+        def prepare() -> Attempt:
+            for instance in views:
+                instances.reset(instance)
             self._control.fuel = MAX_ITERATIONS
-            span = self._line(evaluate, lambda: self._mutated_field(views))
+            return Attempt(evaluate, lambda: self._mutated_field(views))
+
+        if field is not None:
+            span = self._runner.locator.bisect_line(prepare) or self._method.span
             name, has_objects = self._method.name, instances.heap.has_imported_objects
             raise SpecError(errors.ClaimMutation(name, field, has_objects, span=span))
 

@@ -4,7 +4,7 @@ Ordinary runs of the spec's methods are not traced, so a check knows only that a
 To find the line, the run is repeated under a tracer, which tests a condition after each line.  For
 example, after `self.x = list({1, 2})[0]`, the condition is `control.saw_set_order`, which the
 spec's instrumented code sets when it iterates over a set.  If no line is found, the method is
-named.
+named.  A condition that reads the whole state is too costly for that, so `runs.py` bisects.
 
 Nothing here decides whether a spec is rejected.  The class of a diagnostic does matter, since the
 runner may answer some by starting again with states that are object graphs.
@@ -29,7 +29,6 @@ from modelcheck.engines.python.tier.bindings import Callee
 from modelcheck.engines.python.tier.instances import PythonTierInstances
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.process_errors import InvalidLocal
 from modelcheck.source.span import Span
 
 _MAX_ATTEMPTS: Final = 50
@@ -65,22 +64,6 @@ class Rejections:
     def _line(self, call: Call, has_happened: Callable[[], object]) -> Span:
         """Return the line of a call that makes `has_happened` true, or else the method."""
         return self._locator.first_line(call.repeat, has_happened) or call.callee.method.span
-
-    def shared_mutation(
-        self, call: Call, places: tuple[str, str], is_mutated: Callable[[], object]
-    ) -> SpecError:
-        """Return the error for a call that mutates the object that both `places` hold."""
-        span = self._line(call, is_mutated)
-        return SpecError(errors.SharedMutation(call.describe(), *places, span=span))
-
-    def unfreezable(self, call: Call, instance: PyObject, error: errors.Unfreezable) -> SpecError:
-        """Return the error for a value that no state can hold.  The call runs on `instance`."""
-        span = self._locator.raised_at(error) or self._line(
-            call, lambda: getattr(self._instances.refusal(instance), "args", None) == error.args
-        )
-        if isinstance(error, errors.UnsavableLocal):
-            return SpecError(InvalidLocal(*error.args, span=span))
-        return SpecError(errors.UnsupportedValue(call.describe(), *error.args, span=span))
 
     def dict_order(self, call: Call) -> SpecError:
         """Return the error for a call that has other targets when dicts are reversed."""

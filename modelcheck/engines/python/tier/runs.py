@@ -41,7 +41,7 @@ from modelcheck.engines.python.tier.branches import BranchLog
 from modelcheck.engines.python.tier.cache_audit import CacheAudit
 from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.rejections import Call, Rejections
+from modelcheck.engines.python.tier.rejections import Rejections
 from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
@@ -51,6 +51,7 @@ from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.semantics.interpreter.environment import ComparedValue, HeldReference
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.process_errors import InvalidLocal
 
 new_tuple: Final[PyObject] = tuple.__new__
 """Makes a named tuple without its constructor, which is Python code and slow."""
@@ -451,7 +452,7 @@ class MethodRunner:
         self.findings.sharers.add(callee.index)
         self.slow_modes.setdefault(SlowMode.SHARING, callee.method.span)
 
-    # Rejections.  Each tells `rejections.py` how to repeat the offending run.
+    # Rejections.  Each tells the locator how to repeat the offending run.
 
     def _reject_shared_mutation(
         self, callee: Callee, binding: Binding, state: InternedState, places: tuple[str, str]
@@ -463,12 +464,16 @@ class MethodRunner:
         """
         self.instances.monitor.restore()
         self.instances.restart_for_references()
-        instance = self.instances.instance_over(state)
-        shared = _SharedObjects(self.instances, state, instance)
-        run = partial(self._call, callee, binding, instance)
-        raise self.rejections.shared_mutation(
-            Call(callee, binding.labels, run), places, shared.mutated_places
-        )
+
+        def prepare() -> choices.Attempt:
+            self.instances.monitor.restore()
+            instance = self.instances.instance_over(state)
+            shared = _SharedObjects(self.instances, state, instance)
+            run = partial(self._call, callee, binding, instance)
+            return choices.Attempt(run, shared.mutated_places)
+
+        span = self.locator.bisect_line(prepare) or callee.method.span
+        raise SpecError(errors.SharedMutation(callee.describe(binding.labels), *places, span=span))
 
     def _reject_value(
         self,
@@ -478,6 +483,17 @@ class MethodRunner:
         error: errors.Unfreezable,
     ) -> NoReturn:
         """Reject the spec at the first line after which freezing fails with this error."""
-        instance = self._fresh_instance(state)
-        run = partial(self._call, callee, binding, instance)
-        raise self.rejections.unfreezable(Call(callee, binding.labels, run), instance, error)
+
+        def prepare() -> choices.Attempt:
+            instance = self._fresh_instance(state)
+            return choices.Attempt(
+                partial(self._call, callee, binding, instance),
+                lambda: getattr(self.instances.refusal(instance), "args", None) == error.args,
+            )
+
+        locator = self.locator
+        span = locator.raised_at(error) or locator.bisect_line(prepare) or callee.method.span
+        if isinstance(error, errors.UnsavableLocal):
+            raise SpecError(InvalidLocal(*error.args, span=span))
+        step = callee.describe(binding.labels)
+        raise SpecError(errors.UnsupportedValue(step, *error.args, span=span))
