@@ -42,6 +42,7 @@ from copy import deepcopy
 from dataclasses import MISSING, Field
 from enum import Enum
 from functools import partial
+from itertools import chain
 from opcode import opmap
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final, Generic
@@ -74,7 +75,7 @@ def copy_default(sentinels: dict[int, Any], default: object) -> object:
     """Return a deep copy of a default, within which the `sentinels` keep their identity."""
     # `deepcopy` takes an object in its memo to be copied already, and uses that entry.
     memo = sentinels.copy()
-    if type(default) is not object:  # The default itself is copied, even if code names it.
+    if is_spec_class(type(default)):  # A component is copied, even if code names it.
         memo.pop(id(default), None)
     return deepcopy(default, memo)
 
@@ -121,7 +122,9 @@ def _has_init(cls: type) -> bool:
 # Finding sentinels
 
 
-def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
+def find_sentinels(
+    owner: type, fields: Collection[str], *, doubts_defaults: bool = False
+) -> dict[int, Any]:
     """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
 
     They are compared by identity, and code can reach them other than through a field:
@@ -132,7 +135,8 @@ def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
         x = list(NODES)     shared, if a method names `NODES` or another default has its items;
                             but copied if steps may change those, and do not compare them
 
-    If code uses `is`, the last rule also applies to any part that has an `__eq__`.
+    If code uses `is`, the last rule also applies to any instance that has an `__eq__`.  With
+    `doubts_defaults`, it applies to `x = EMPTY` too.
     """
     defaults = [getattr(owner, name, None) for name in fields]
     parts = _reachable(defaults, _contents)
@@ -149,15 +153,27 @@ def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
     if not member_ids.isdisjoint(exposed):
         named = _reachable([owner, *code], partial(successors, member_ids=member_ids))
     shared = {key for key in candidates if key in named or type(parts[key]) is object}
-    counts = Counter(key for default in defaults for key in _reachable([default], _contents))
+    by_field = {
+        f"self.{name}": _reachable([default], _contents).keys()
+        for name, default in zip(fields, defaults, strict=True)
+    }
+    counts = Counter(chain.from_iterable(by_field.values()))
+    if doubts_defaults:
+        shared -= {id(obj) for obj in defaults if type(obj) is not object and counts[id(obj)] == 1}
     if doubtful := {key for key in plain - shared if key in exposed or counts[key] > 1}:
-        functions = [obj for obj in exposed.values() if is_a(obj, FunctionType)]
-        functions = [function for function in functions if not _is_trusted(function.__globals__)]
-        uses = MemberUses(functions)
+        functions = [
+            obj
+            for obj in exposed.values()
+            if is_a(obj, FunctionType) and not _is_trusted(obj.__globals__)
+        ]
+        uses = MemberUses(
+            functions, {obj.__name__ for obj in exposed.values() if is_spec_class(obj)}
+        )
         if not uses.uses_identity:
             doubtful &= candidates
         changing = _changing([parts[key] for key in doubtful], shared, uses)
-        shared |= (doubtful - changing) | (doubtful & candidates & _compared(functions, uses))
+        shared |= doubtful - changing
+        shared |= doubtful & candidates & _compared(functions, uses, by_field)
     return {key: part for key, part in parts.items() if key in shared}
 
 
@@ -186,16 +202,17 @@ def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set
     return {*_reachable(changing, lambda obj: holders[id(obj)])}
 
 
-def _compared(functions: Iterable[FunctionType], uses: MemberUses) -> set[int]:
-    """Return the `id`s of the members of global collections that are operands of a comparison."""
-    members: list[object] = []
+def _compared(
+    functions: Iterable[FunctionType], uses: MemberUses, parts: Mapping[str, Collection[int]]
+) -> set[int]:
+    """Return the `id`s of the `parts` of each field that a global has, if code compares the two."""
+    found: set[int] = set()
     for function in functions:
         for namespace, names in named_globals(function, includes_computed=False):
-            for name, is_indexed in uses.operands:
-                if name in names and type(collection := namespace[name]) in _COLLECTIONS:
-                    has_values = is_indexed and type(collection) is dict
-                    members += collection.values() if has_values else collection
-    return {*map(id, members)}
+            for field, name in uses.compared:
+                if field in parts and name in names:
+                    found |= _reachable([namespace[name]], _contents).keys() & parts[field]
+    return found
 
 
 def _is_plain_instance(obj: object) -> bool:

@@ -15,10 +15,10 @@ from __future__ import annotations
 
 import ast
 import linecache
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from functools import lru_cache
 from types import FunctionType
-from typing import Final, NamedTuple
+from typing import Final
 
 _FUNCTIONS: Final = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 _CONSTRUCTORS: Final = frozenset({"__init__", "__post_init__"})
@@ -34,17 +34,11 @@ _REFLECTION: Final = frozenset(
 """Code with one of these names may change an attribute without naming it."""
 
 
-class Operand(NamedTuple):
-    """A variable whose members are compared: `x in name`, or if `is_indexed`, `x is name[i]`."""
-
-    name: str
-    is_indexed: bool
-
-
 class MemberUses:
     """The summary of the files that define some functions, without code that runs on import."""
 
-    def __init__(self, functions: Iterable[FunctionType]) -> None:
+    def __init__(self, functions: Iterable[FunctionType], specs: Container[object]) -> None:
+        """`specs` has the names of the classes whose methods the checker may call."""
         # Generated methods, such as those of a dataclass, have no source.
         paths = {
             function.__code__.co_filename
@@ -60,15 +54,16 @@ class MemberUses:
         self._lent: set[str] = set()
         """The attributes whose collections may be changed."""
         self._lends_all = False
-        self.operands: set[Operand] = set()
-        self.uses_identity = False
-        """Whether `is` or `id` may distinguish two equal objects."""
+        self.compared: set[tuple[str, str]] = set()
+        """Such as `("self.x", "NODES")` for `self.x[0] in NODES`, and the reverse pair."""
         trees = [*map(_parse, texts)]
         mentioned = {name for tree in trees for name in _mentions(tree)}
+        self.uses_identity = "id" in mentioned
+        """Whether `is` or `id` may distinguish two equal objects."""
         for tree in trees:
             for owner, node in _outside_functions(tree):
                 name = getattr(node, "name", "__lambda__")
-                is_called = name in mentioned or name[:2] == "__"
+                is_called = name in mentioned or name[:2] == "__" or owner in specs
                 if owner and isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
                     self._declared.add(node.id)
                 elif isinstance(node, _FUNCTIONS) and (is_called or vars(node)["decorator_list"]):
@@ -109,25 +104,17 @@ class MemberUses:
     def _add_comparisons(self, function: ast.AST) -> None:
         nodes = [*ast.walk(function)]
         loops = (node for node in nodes if isinstance(node, (ast.For, ast.comprehension)))
-        iterables = {_name(loop.target): _name(loop.iter) for loop in loops}
+        iterables = {_origin(loop.target): _origin(loop.iter) for loop in loops}
+        iterables.pop("", None)
         for node in nodes:
             match node:
-                case ast.Compare(ast.Constant()) | ast.Compare(comparators=[ast.Constant()]):
-                    pass
-                case ast.Compare(_, [ast.In() | ast.NotIn()], [collection]) | ast.Call(
-                    ast.Attribute(collection, "index" | "count")
-                ):
-                    self.operands.add(Operand(_name(collection), is_indexed=False))
-                case ast.Compare(left, operators, others):
-                    self.uses_identity |= not {ast.Is, ast.IsNot}.isdisjoint(map(type, operators))
-                    for side in left, *others:
-                        if isinstance(side, ast.Subscript):
-                            self.operands.add(Operand(_name(side.value), is_indexed=True))
-                        else:
-                            name = iterables.get(_name(side), _name(side))
-                            self.operands.add(Operand(name, is_indexed=False))
+                case ast.Compare(left, [operator], [right]) if type(right) is not ast.Constant:
+                    self.uses_identity |= isinstance(operator, (ast.Is, ast.IsNot))
+                    origins = _origin(left), _origin(right)
+                    first, second = map(iterables.get, origins, origins)
+                    self.compared |= {(first, second), (second, first)}
                 case _:
-                    self.uses_identity |= _name(node) == "id"
+                    pass
 
 
 @lru_cache
@@ -138,11 +125,17 @@ def _parse(text: str) -> ast.Module:
         return ast.parse("exec")
 
 
-def _name(node: ast.AST) -> str:
-    """Return the name of a variable, perhaps of another module; for any other expression, `""`."""
-    if isinstance(node, ast.Attribute):
-        return "" if ast.unparse(node).startswith("self.") else node.attr
-    return getattr(node, "id", "")
+def _origin(node: ast.AST) -> str:
+    """Return the variable or field that an expression is, or is an item of; otherwise `""`."""
+    match node:
+        case ast.Subscript(collection):
+            return _origin(collection)
+        case ast.Attribute(ast.Name("self"), name):
+            return f"self.{name}"
+        case ast.Attribute(ast.Name(), name) | ast.Name(name):
+            return name
+        case _:
+            return ""
 
 
 def _outside_functions(tree: ast.Module) -> list[tuple[str | None, ast.AST]]:

@@ -99,6 +99,7 @@ def test_members_that_no_step_changes_keep_their_identity(
         ("self.x[0].add_edge('stop')", "len(self.x[0].edges) == 2"),
         ("edges = self.x[0].edges;;edges.clear()", "not self.x[0].edges"),
         ("self.x[0].seen = True", "self.x[0].seen"),
+        ("self.x[0].start()", "all(a is b or a in STATES for a in STATES for b in STATES)"),
         ("setattr(self.x[0], 'is_up', True)", "self.x[0].is_up"),
     ],
 )
@@ -124,3 +125,59 @@ def test_members_that_are_compared_and_changed_are_refused(
     check: Callable[..., Any], condition: str
 ) -> None:
     assert "MC402" in check("x = list(STATES)", "self.x[0].start()", condition, "spec").out
+
+
+COMPONENT: Final = """
+from modelcheck import Component, Spec, action, invariant
+class Mode: count = 0
+IDLE = Mode()
+class Machine(Component):
+    mode: Mode = IDLE
+    def __init__(self): pass
+    def step(self): {step}
+    def is_valid(self): return {claim}
+class S(Spec):
+    machine: Machine = Machine()
+    n: int = 0
+    @action
+    def step(self) -> None: self.n = 1 - self.n; self.machine.step()
+    @invariant
+    def c(self) -> bool: return self.machine.is_valid()
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("step", "claim"), [("pass", "self.mode is IDLE"), ("self.mode.count = 1", "IDLE.count == 0")]
+)
+def test_the_default_of_a_component_is_copied_only_if_it_changes(
+    mc: Callable[..., Any], write: Callable[..., Any], step: str, claim: str
+) -> None:
+    done = mc("check", write("machine.py", COMPONENT.format(step=step, claim=claim)))
+    assert done.code == 0, done.text
+
+
+HANDLER: Final = """
+from modelcheck import Ordered, Spec, init, invariant
+from modelcheck.components import PerfectLinks
+class P(Ordered, size=1): ...
+class Node: is_up = False
+NODES = [Node()]
+class S(Spec):
+    nodes: list = list(NODES)
+    links: PerfectLinks[P, int]
+    @init
+    def start(self) -> None:
+        self.links = PerfectLinks(P, deliver="delivered")
+        for p in P: self.links.send(p, p, len(NODES))
+    def delivered(self, source: P, target: P, message: int) -> None: self.nodes[0].is_up = True
+    @invariant
+    def c(self) -> bool: return not self.nodes[0].is_up
+"""
+
+
+@pytest.mark.thorough
+def test_a_handler_that_only_a_component_calls_may_change_members(
+    mc: Callable[..., Any], write: Callable[..., Any]
+) -> None:
+    assert_violated(mc("check --json", write("handler.py", HANDLER)))
