@@ -391,7 +391,7 @@ class LiveInstance:
             return obj
         try:
             return value if self._has_finalisers else self.build(value)
-        except Undecidable:
+        except (Undecidable, Exception):  # noqa: BLE001  # Building may call the user's `__hash__`.
             return value
 
     def _library_counters(self) -> set[int]:

@@ -44,7 +44,7 @@ from enum import Enum
 from functools import partial
 from itertools import chain
 from opcode import opmap
-from types import CodeType, FrameType, FunctionType, ModuleType
+from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final, Generic
 
 from modelcheck.lang.lazy_annotations import is_annotate_function
@@ -62,8 +62,8 @@ _SINGLETONS: Final = (type(None), Enum, Sort)
 _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 """Code with one of these names may get at a module without an `import` statement."""
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
-_MUTABLE_COLLECTIONS: Final = frozenset({list, dict, set, deque})
-_IMMUTABLE: Final = frozenset({bool, int, float, str, bytes, range, tuple, frozenset})
+_MUTABLE_COLLECTIONS: Final = frozenset[type]({list, dict, set, deque})
+_IMMUTABLE: Final = frozenset[type]({bool, int, float, str, bytes, range, tuple, frozenset})
 _PASSIVE_BASES: Final = frozenset({object, tuple, Generic, ABC})
 """Standard classes whose methods change no instance."""
 
@@ -181,7 +181,7 @@ def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set
     """Return the `id`s of the objects that may change or have a part that may, from `roots` on."""
 
     def held(obj: object) -> list[object]:
-        attributes = getattr(obj, "__dict__", {})
+        attributes = _instance_dict(obj)
         parts = [*_contents(obj), *attributes.values()]
         data = [part for part in parts if _is_closure(part) or not is_a(part, _CODE + _SINGLETONS)]
         return [part for part in data if part is not attributes and id(part) not in sentinels]
@@ -192,7 +192,7 @@ def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set
             may_change = uses.may_assign(obj)
         else:
             may_change = type(obj) not in _IMMUTABLE | _MUTABLE_COLLECTIONS
-        attributes = getattr(obj, "__dict__", {})
+        attributes = _instance_dict(obj)
         only_read = {id(part) for name, part in attributes.items() if not uses.may_lend(name)}
         for part in held(obj):
             holders[id(part)].append(obj)
@@ -216,9 +216,18 @@ def _compared(
 
 
 def _is_plain_instance(obj: object) -> bool:
-    """Return whether only code outside the standard library and the checker can change `obj`."""
+    """Return whether only the source of the user's code and of libraries can change `obj`."""
     bases = [base for base in type(obj).__mro__ if base not in _PASSIVE_BASES]
-    return bool(bases) and not any(is_standard(it) or _is_checker(it.__module__) for it in bases)
+    return bool(bases) and not any(map(_is_opaque_class, bases))
+
+
+def _is_opaque_class(cls: type) -> bool:
+    is_extension = is_a(vars(cls).get("__new__"), BuiltinFunctionType)
+    return is_extension or is_standard(cls) or _is_checker(cls.__module__)
+
+
+def _instance_dict(obj: object) -> Mapping[str, object]:
+    return getattr(obj, "__dict__", {}) if type(obj).__dictoffset__ else {}
 
 
 def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:

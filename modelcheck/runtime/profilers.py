@@ -16,7 +16,7 @@ def add_profiler(profile: Profiler) -> object:
 
     A previous one that is a plain function stays active, since it may be a guard.
     """
-    previous = sys.getprofile()
+    previous: Any = sys.getprofile()
 
     def call_both(frame: FrameType, event: str, argument: object) -> None:
         previous(frame, event, argument)

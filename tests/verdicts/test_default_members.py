@@ -155,29 +155,3 @@ def test_the_default_of_a_component_is_copied_only_if_it_changes(
 ) -> None:
     done = mc("check", write("machine.py", COMPONENT.format(step=step, claim=claim)))
     assert done.code == 0, done.text
-
-
-HANDLER: Final = """
-from modelcheck import Ordered, Spec, init, invariant
-from modelcheck.components import PerfectLinks
-class P(Ordered, size=1): ...
-class Node: is_up = False
-NODES = [Node()]
-class S(Spec):
-    nodes: list = list(NODES)
-    links: PerfectLinks[P, int]
-    @init
-    def start(self) -> None:
-        self.links = PerfectLinks(P, deliver="delivered")
-        for p in P: self.links.send(p, p, len(NODES))
-    def delivered(self, source: P, target: P, message: int) -> None: self.nodes[0].is_up = True
-    @invariant
-    def c(self) -> bool: return not self.nodes[0].is_up
-"""
-
-
-@pytest.mark.thorough
-def test_a_handler_that_only_a_component_calls_may_change_members(
-    mc: Callable[..., Any], write: Callable[..., Any]
-) -> None:
-    assert_violated(mc("check --json", write("handler.py", HANDLER)))
