@@ -16,6 +16,10 @@ other than through a field. `find_sentinels` walks the object graph twice. From 
 reaches both markers. From the class's code, through the globals that this names, it reaches only
 `EMPTY`. So `copy_default` makes a new list and a new second marker, and keeps `EMPTY`.
 
+With `nodes = list(NODES)`, steps may well change the members, and each instance then needs its own.
+So they are sentinels only if the source shows no such change (`member_uses.py`), or if it compares
+them, which no copy would survive.
+
 The walks use `gc.get_referents` and key objects by `id`, since the user's objects may be
 unhashable, or define their own iteration and equality.  `tests/verdicts/test_library_state.py` has
 a test for each way in which they could go wrong:
@@ -31,17 +35,21 @@ from __future__ import annotations
 
 import gc
 import sys
+from abc import ABC
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
 from enum import Enum
 from functools import partial
+from itertools import chain
 from opcode import opmap
-from types import CodeType, FrameType, FunctionType, ModuleType
-from typing import Any, Final
+from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType
+from typing import Any, Final, Generic
 
 from modelcheck.lang.lazy_annotations import is_annotate_function
 from modelcheck.lang.marks import MARK, Role
+from modelcheck.lang.member_uses import MemberUses
 from modelcheck.lang.order import is_a, is_standard, is_standard_namespace
 from modelcheck.lang.sorts import Sort
 
@@ -54,6 +62,10 @@ _SINGLETONS: Final = (type(None), Enum, Sort)
 _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 """Code with one of these names may get at a module without an `import` statement."""
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
+_MUTABLE_COLLECTIONS: Final = frozenset[type]({list, dict, set, deque})
+_IMMUTABLE: Final = frozenset[type]({bool, int, float, str, bytes, range, tuple, frozenset})
+_PASSIVE_BASES: Final = frozenset({object, tuple, Generic, ABC})
+"""Standard classes whose methods change no instance."""
 
 
 # Copying and assigning defaults
@@ -63,7 +75,7 @@ def copy_default(sentinels: dict[int, Any], default: object) -> object:
     """Return a deep copy of a default, within which the `sentinels` keep their identity."""
     # `deepcopy` takes an object in its memo to be copied already, and uses that entry.
     memo = sentinels.copy()
-    if type(default) is not object:  # The default itself is copied, even if code names it.
+    if is_spec_class(type(default)):  # A component is copied, even if code names it.
         memo.pop(id(default), None)
     return deepcopy(default, memo)
 
@@ -110,7 +122,9 @@ def _has_init(cls: type) -> bool:
 # Finding sentinels
 
 
-def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
+def find_sentinels(
+    owner: type, fields: Collection[str], *, doubts_defaults: bool = False
+) -> dict[int, Any]:
     """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
 
     They are compared by identity, and code can reach them other than through a field:
@@ -118,22 +132,102 @@ def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
         x = [EMPTY]         shared, if a method names `EMPTY`
         x = [object()]      shared, since a bare object has nothing but its identity
         x = [Marker()]      copied, since only the field leads to it
-        x = list(NODES)     copied, even if a method names `NODES`: the field has all its items
+        x = list(NODES)     shared, if a method names `NODES` or another default has its items;
+                            but copied if steps may change those, and do not compare them
+
+    If code uses `is`, the last rule also applies to any instance that has an `__eq__`.  With
+    `doubts_defaults`, it applies to `x = EMPTY` too.
     """
     defaults = [getattr(owner, name, None) for name in fields]
     parts = _reachable(defaults, _contents)
     candidates = _ids_without_eq(parts)
-    if not candidates:
+    plain = {key for key, part in parts.items() if _is_plain_instance(part)}
+    if not candidates and not plain:
         return {}
     member_ids = set[int]().union(*map(_copied_members, defaults))
     # The classes and functions within the defaults are code too.  But a closure is part of its
     # default, so what it captures is not thereby a sentinel.
     code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
-    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
-    seen_by_code = _reachable([owner, *code], successors)
-    return {
-        key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
+    successors = partial(_visible_to_code, fields=fields)
+    exposed = named = _reachable([owner, *code], partial(successors, member_ids=set()))
+    if not member_ids.isdisjoint(exposed):
+        named = _reachable([owner, *code], partial(successors, member_ids=member_ids))
+    shared = {key for key in candidates if key in named or type(parts[key]) is object}
+    by_field = {
+        f"self.{name}": _reachable([default], _contents).keys()
+        for name, default in zip(fields, defaults, strict=True)
     }
+    counts = Counter(chain.from_iterable(by_field.values()))
+    if doubts_defaults:
+        shared -= {id(obj) for obj in defaults if type(obj) is not object and counts[id(obj)] == 1}
+    if doubtful := {key for key in plain - shared if key in exposed or counts[key] > 1}:
+        functions = [
+            obj
+            for obj in exposed.values()
+            if is_a(obj, FunctionType) and not _is_trusted(obj.__globals__)
+        ]
+        uses = MemberUses(
+            functions, {obj.__name__ for obj in exposed.values() if is_spec_class(obj)}
+        )
+        if not uses.uses_identity:
+            doubtful &= candidates
+        changing = _changing([parts[key] for key in doubtful], shared, uses)
+        shared |= doubtful - changing
+        shared |= doubtful & candidates & _compared(functions, uses, by_field)
+    return {key: part for key, part in parts.items() if key in shared}
+
+
+def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set[int]:
+    """Return the `id`s of the objects that may change or have a part that may, from `roots` on."""
+
+    def held(obj: object) -> list[object]:
+        attributes = _instance_dict(obj)
+        parts = [*_contents(obj), *attributes.values()]
+        data = [part for part in parts if _is_closure(part) or not is_a(part, _CODE + _SINGLETONS)]
+        return [part for part in data if part is not attributes and id(part) not in sentinels]
+
+    holders, changing = defaultdict[int, list[object]](list), list[object]()
+    for obj in _reachable(roots, held).values():
+        if _is_plain_instance(obj):
+            may_change = uses.may_assign(obj)
+        else:
+            may_change = type(obj) not in _IMMUTABLE | _MUTABLE_COLLECTIONS
+        attributes = _instance_dict(obj)
+        only_read = {id(part) for name, part in attributes.items() if not uses.may_lend(name)}
+        for part in held(obj):
+            holders[id(part)].append(obj)
+            may_change |= type(part) in _MUTABLE_COLLECTIONS and id(part) not in only_read
+        if may_change:
+            changing.append(obj)
+    return {*_reachable(changing, lambda obj: holders[id(obj)])}
+
+
+def _compared(
+    functions: Iterable[FunctionType], uses: MemberUses, parts: Mapping[str, Collection[int]]
+) -> set[int]:
+    """Return the `id`s of the `parts` of each field that a global has, if code compares the two."""
+    found: set[int] = set()
+    for function in functions:
+        for namespace, names in named_globals(function, includes_computed=False):
+            for field, name in uses.compared:
+                if field in parts and name in names:
+                    found |= _reachable([namespace[name]], _contents).keys() & parts[field]
+    return found
+
+
+def _is_plain_instance(obj: object) -> bool:
+    """Return whether only the source of the user's code and of libraries can change `obj`."""
+    bases = [base for base in type(obj).__mro__ if base not in _PASSIVE_BASES]
+    return bool(bases) and not any(map(_is_opaque_class, bases))
+
+
+def _is_opaque_class(cls: type) -> bool:
+    is_extension = is_a(vars(cls).get("__new__"), BuiltinFunctionType)
+    return is_extension or is_standard(cls) or _is_checker(cls.__module__)
+
+
+def _instance_dict(obj: object) -> Mapping[str, object]:
+    return getattr(obj, "__dict__", {}) if type(obj).__dictoffset__ else {}
 
 
 def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:
