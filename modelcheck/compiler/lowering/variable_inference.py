@@ -199,9 +199,10 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
                 known = instance.fields[name]
                 refined = _refine_place(place, known, refine)
                 if refined != known:
+                    span = scope.span(place)
+                    inference.check_growth(name, refined, span)
                     instance.fields[name] = refined
                     inference.fields[instance.qualified_name(name)] = refined
-                    span = scope.span(place)
                     inference.unsettled = redefinition_error(name, known, refined, span)
                     scope.report(inference.unsettled)  # this round's fields are out of date
         case ast.Attribute(attr=name):
@@ -320,6 +321,7 @@ def _extend_local(name: str, type_: Type, node: ast.expr, scope: Scope) -> None:
     known = scope.facts.types.get(name, ty.NEVER)
     merged = merge_types(known, type_) or known
     if merged != known:
+        scope.context.inference.check_growth(name, merged, scope.span(node))
         scope.facts.types[name] = merged
         scope.context.inference.unsettled = redefinition_error(
             name, known, merged, scope.span(node)

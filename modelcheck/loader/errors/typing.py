@@ -220,6 +220,23 @@ class NonOverlappingComparison(LikelyMistake):
         return super().advice
 
 
+class ConstantComparison(Diagnostic):
+    """A claim on the Python tier compares values of unrelated types."""
+
+    code = "MC233"
+    severity = "warning"
+    message_template = "`{text}` is {truth} true for the {origin} types, {left} and {right}"
+    help_template = "compare values of the same type, or declare a union if both can occur"
+
+    text: str
+    truth: str
+    origin: str
+    left: str
+    right: str
+    claims: tuple[str, ...] = ()
+    """The claims that contain it, or call a helper that does."""
+
+
 class NotIterable(Rewritable):
     """Iteration or a membership test on a type that is not a collection."""
 
@@ -415,6 +432,12 @@ class UnsettledField(RecursiveType):
     def advice(self) -> str:
         """The help; tuples of one length share a type, which can thus come to contain itself."""
         return "if it holds tuples of several kinds, define a `@dataclass(frozen=True)` for each"
+
+
+class UnboundedType(RecursiveType):
+    """The inferred type of a variable or field contains itself in several places."""
+
+    message_template = "the compiler infers an ever deeper type for `{type}`"
 
 
 class ElementByNumber(NotCompilable):

@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import combinations
+from itertools import combinations, count, islice
 from types import FunctionType
 from typing import Any, Final, TypeAlias, TypeVar, is_typeddict
 
@@ -25,6 +25,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import (
     assignable_join,
+    direct_parts,
     erase_bounds,
     is_assignable,
     make_union,
@@ -35,7 +36,7 @@ from modelcheck.ir.type_relations import (
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import dict_record_name, frame_label, is_tuple
 from modelcheck.loader.errors.expressions import IdentityTest, StringValue
-from modelcheck.loader.errors.typing import UnsettledField
+from modelcheck.loader.errors.typing import UnboundedType, UnsettledField
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.traversal import CACHED_MODULES, of_type, walk
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
@@ -51,6 +52,12 @@ _MAX_ROUNDS: Final = 16
 _ROUNDS_AFTER_NEW_SLOT: Final = 4
 _LONG_LIVE_RANGE: Final = 32
 """The number of frames beyond which a local is not passed on by one frame a round."""
+_MAX_UNROLLINGS: Final = 500
+"""How often an inferred type may repeat itself before it counts as growing without bound."""
+_MAX_CYCLES: Final = 5_000
+"""How often a round may meet a record within itself.  `n` classes can form `n!` such paths."""
+_MAX_PLAIN_NESTING: Final = 4
+"""How many lists, dicts or tuples of one kind may enclose each other without being a repetition."""
 
 
 @dataclass
@@ -254,6 +261,8 @@ class Inference:
     """The constants whose values were used at compile time, each with such a place."""
     constructed: list[type] = field(default_factory=list[type])
     """The record classes that have instances."""
+    divergence: Diagnostic | None = None
+    """Set once a type is seen to grow without bound, which ends the attempt."""
     is_outdated: bool = False
     """Whether the inferred types rest on a wrong guess about `constructed`."""
     shapes: DictShapes = field(default_factory=DictShapes)
@@ -392,6 +401,8 @@ class Inference:
 
     def finish_round(self) -> bool:
         """Return whether the facts are final.  Raises: `SpecError` if they clash or diverge."""
+        if self.divergence is not None:
+            raise SpecError(self.divergence)
         if self.boolean_identity_test is not None and self.has_mistyped_constant:
             raise SpecError(IdentityTest(span=self.boolean_identity_test, is_mistake=False))
         unsettled, self.unsettled = self.unsettled, None
@@ -409,11 +420,28 @@ class Inference:
         is_long = max(slots.values(), default=0) > _LONG_LIVE_RANGE
         self.forwards_slots = is_long or self.rounds >= _MAX_ROUNDS - 1
         if self.record_fields or self.attribute_options:
-            self._refresh_records()
+            self._refresh_records(unsettled)
         return unsettled is None and not self.needs_restart
 
-    def _refresh_records(self) -> None:
-        """Update the records inside every inferred type with the latest field types."""
+    def check_growth(self, name: str, type_: Type, span: Span) -> None:
+        """Check that the new type of the variable or field `name` has not exploded.
+
+        A type that contains itself in two places, as a doubly linked list does, at least doubles in
+        each round, so the rounds would never run out.  One repetition is no reason to stop: the
+        attempt may still settle, find a mistake, or ask for a fallback that compiles.
+
+        Raises: `SpecError`, as does `finish_round` from then on.
+        """
+        if any(islice(_repetitions(type_, ()), _MAX_UNROLLINGS, None)):
+            self.divergence = UnboundedType(name, span=span)
+            raise SpecError(self.divergence)
+
+    def _refresh_records(self, unsettled: Diagnostic | None) -> None:
+        """Update the records inside every inferred type with the latest field types.
+
+        Raises: `SpecError` with `unsettled` if classes contain each other in too many ways.
+        """
+        cycles = count()
         known = self.attribute_options | self.record_fields
         latest = {(cls.__name__, name): type_ for (cls, name), type_ in known.items()}
 
@@ -424,6 +452,8 @@ class Inference:
                     inner = (*enclosing, name)
                     parts = ((k, refresh(latest.get((name, k), old), inner)) for k, old in fields)
                     return replace(type_, fields=tuple(parts))
+                case ty.RecordType() if unsettled and next(cycles) > _MAX_CYCLES:
+                    raise SpecError(unsettled)
                 case ty.UnionType(options):
                     members = dict.fromkeys(refresh(option, enclosing) for option in options)
                     return make_union(members)
@@ -513,9 +543,21 @@ class Inference:
             if is_reordered:
                 return  # Two stores would swap the members in every round.
         if joined != before:
+            self.check_growth(name, joined, span)
             self.record_fields[cls, name] = joined
             for relative in self._relatives(cls, name):
                 self.record_fields[relative, name] = joined
             self.unsettled = UnsettledField(cls.__name__, span=span)
             if before in {ty.NEVER, ty.NONE} and frame_label(cls.__name__):  # finitely often
                 self.max_rounds = max(self.max_rounds, self.rounds + _ROUNDS_AFTER_NEW_SLOT)
+
+
+def _repetitions(type_: Type, enclosing: tuple[Hashable, ...]) -> Iterator[Type]:
+    """Yield each record within itself, and each container deep within others of its kind."""
+    is_class = isinstance(type_, ty.RecordType) and not is_tuple(type_.name)
+    kind = type_.name if isinstance(type_, ty.RecordType) else type(type_)
+    allowed = 1 if is_class else _MAX_PLAIN_NESTING
+    if enclosing.count(kind) >= allowed and kind is not ty.UnionType:
+        yield type_
+    for part in direct_parts(type_):
+        yield from _repetitions(part, (*enclosing, kind))

@@ -23,6 +23,7 @@ from enum import Enum, Flag
 from functools import reduce
 from inspect import cleandoc
 from itertools import combinations
+from keyword import iskeyword
 from math import inf
 from types import FunctionType
 from typing import (
@@ -774,7 +775,10 @@ def _unsupported_member(cls: type) -> tuple[str, str] | None:
 def _special_method_hint(name: str) -> str:
     if name == "__iter__":
         return "it defines `__iter__`: remove that, and loop over the underlying collection"
-    return f"it defines `{name}`: rename that to `{name.strip('_')}`, and call it by name"
+    plain = name.strip("_")
+    if iskeyword(plain):  # `del`, `and`, `or`
+        plain += "_"
+    return f"it defines `{name}`: rename that to `{plain}`, and call it by name"
 
 
 def _is_user_defined(method: object) -> bool:

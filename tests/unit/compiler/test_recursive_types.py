@@ -1,0 +1,92 @@
+"""Type inference gives up on a type that grows without bound, and only on such a type."""
+
+from itertools import permutations
+
+import pytest
+
+from modelcheck.compiler.tiers import select_tier
+from modelcheck.loader.spec_file import load_spec_file
+
+SPEC = """
+from modelcheck import Spec, action, init, invariant
+
+{classes}
+
+class S(Spec):
+    turns: int = 0
+
+    @init
+    def start(self) -> None:
+        {start}
+
+    @action
+    def turn(self) -> None:
+        self.turns = (self.turns + 1) % 3
+
+    @invariant
+    def few(self) -> bool:
+        return self.turns < 2
+"""
+
+
+def plain_class(name, fields):
+    parameters = ", ".join(f"{field}=None" for field in fields)
+    stores = "; ".join(f"self.{field} = {field}" for field in fields)
+    return f"class {name}:\n    def __init__(self, {parameters}): {stores}\n"
+
+
+LINKED_LIST = SPEC.format(
+    classes=plain_class("Link", ["before", "after"]),
+    start="self.head = last = Link()\n"
+    "        for _ in range(8): last.after = Link(last); last = last.after",
+)
+LETTERS = "abcdefghi"
+SHAPES = {
+    "graph": (
+        "class N:\n    def __init__(self): self.into = []; self.out = {}",
+        "self.a = N(); self.b = N(); self.a.out[1] = self.b; self.b.into.append(self.a)",
+    ),
+    "wide tree": (
+        plain_class("N", LETTERS),
+        "; ".join(["self.root = N()", *(f"self.root.{x} = N()" for x in LETTERS)]),
+    ),
+    "classes that all refer to each other": (
+        "".join(plain_class(x.upper(), LETTERS) for x in LETTERS),
+        "; ".join(
+            [f"self.{x} = {x.upper()}()" for x in LETTERS]
+            + [f"self.{x}.{y} = self.{y}" for x, y in permutations(LETTERS, 2)]
+        ),
+    ),
+    "dict": ("", "self.d = {}; self.d['l'] = self.d; self.d['r'] = [self.d]"),
+    "list": ("", "self.xs = []; self.xs.append(self.xs); self.xs.append({1: self.xs})"),
+    "local tuple": ("", "t = None\n        for _ in range(2): t = (t, t, t)"),
+}
+
+
+def load(write, classes, start):
+    path = write("spec.py", SPEC.format(classes=classes, start=start))
+    return select_tier(load_spec_file(path, {}), "S")
+
+
+@pytest.mark.thorough
+def test_a_doubly_linked_list_is_checked_on_the_python_tier(mc, write):
+    done = mc("check", write("spec.py", LINKED_LIST))
+    assert done.code == 12
+    assert "[MC225]" in done.flat
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("shape", SHAPES)
+def test_a_type_that_contains_itself_is_not_compiled(write, shape):
+    assert [reason.code for reason in load(write, *SHAPES[shape]).reasons] == ["MC225"]
+
+
+def test_a_deep_but_finite_type_is_compiled(write):
+    start = "a = (0, 0); b = (a, a); c = (b, b); d = (c, c); e = (d, d); self.t = (e, e)"
+    assert not load(write, "", start).reasons
+
+
+def test_a_special_method_is_not_to_be_renamed_to_a_keyword(write):
+    classes = plain_class("N", "a") + "    def __del__(self): pass"
+    (reason,) = load(write, classes, "self.n = N(1)").reasons
+    assert "rename that to `del_`" in reason.help
