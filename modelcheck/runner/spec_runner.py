@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Generator, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -16,6 +16,7 @@ from modelcheck.host.supervisor import ProgressCallback, keep
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, STUCK, ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, TimeLimitExceeded
+from modelcheck.loader.errors.typing import ConstantComparison
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.parser import reporting_deep_nesting
 from modelcheck.manifests.parameters import RawParameters
@@ -28,6 +29,7 @@ from modelcheck.runner.isolation import keeps_outcome, stream_outcomes
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_spec
 from modelcheck.semantics.results import verdict as verdicts
+from modelcheck.semantics.results.vacuity import MistypedComparison, VacuousPass
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.frozen import frozen
@@ -251,6 +253,7 @@ class SpecRun:
         """
         spec, module = self.spec, self.spec.loaded.module
         result = explain_result(spec, result, hides_witnesses=hides_witnesses)
+        result = _with_constant_comparisons(result, spec.loaded.warnings)
         if not result.is_refuted:
             # A proof's counterexample may be of another size, whose states this model cannot hold.
             sizes = {
@@ -300,6 +303,19 @@ class SpecRun:
             warnings=spec.warnings,
             not_compiled=() if is_compiled else tuple(distinct.values()),
         )
+
+
+def _with_constant_comparisons(result: Result, warnings: Iterable[Diagnostic]) -> Result:
+    """List each selected claim or cover that has a constant comparison, unless it is violated."""
+    selected = {claim.name for claim in (*result.properties, *result.covers)}
+    untested = [
+        VacuousPass(name, MistypedComparison(warning.message, warning.span))
+        for warning in warnings
+        if isinstance(warning, ConstantComparison)
+        for name in warning.claims
+        if name in selected and name not in result.violated
+    ]
+    return replace(result, untested=(*result.untested, *untested))
 
 
 def _with_compiler_memory_note(result: Result) -> Result:

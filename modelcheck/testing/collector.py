@@ -430,6 +430,8 @@ class SpecTest(pytest.Item):
                 for line in result.untested:
                     if line in result.vacuous:
                         self._warn_without_failing(UntestedWarning(f"vacuous liveness: {line}"))
+                    elif line in result.mistyped:
+                        self._warn_without_failing(UntestedWarning(f"vacuous claim: {line}"))
                     else:
                         self.warn(UntestedWarning(f"vacuous claim: {line}"))
             if not result:

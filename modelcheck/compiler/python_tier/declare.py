@@ -21,6 +21,7 @@ from modelcheck.compiler.lowering.expression_visitor import lower_expression
 from modelcheck.compiler.lowering.resolution import constants
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.compiler.lowering.statement_visitor import lower_block
+from modelcheck.compiler.python_tier.constant_comparisons import find_constant_comparisons
 from modelcheck.compiler.python_tier.finite_values import finite_values
 from modelcheck.compiler.python_tier.input_guard import InputGuard
 from modelcheck.compiler.python_tier.input_sources import may_reach_source
@@ -35,7 +36,7 @@ from modelcheck.compiler.python_tier.type_hints import (
 )
 from modelcheck.compiler.record_styles import record_styles
 from modelcheck.compiler.user_exceptions import lower_user_try
-from modelcheck.ir.claims import PREDICATE_KINDS
+from modelcheck.ir.claims import PREDICATE_KINDS, Purpose
 from modelcheck.ir.expr import Quantifier
 from modelcheck.ir.module import NO_BODY, OPAQUE, Action, Claim, Module, Refinement, Typed
 from modelcheck.ir.stmt import Function, Parameter
@@ -195,6 +196,8 @@ class _Declarer:
             graph_cause=None if is_refined else self.loaded.graph_cause,
             has_reordered_constants=control.saw_set_order or control.saw_map_order,
         )
+        judged = (method for method in methods if method.traits.purpose is not Purpose.EXECUTE)
+        self.warnings += find_constant_comparisons(self.loaded, self.root, judged, self.reasons)
         return LoadedSpec(
             Typed(_with_constants(module, original)),
             spec.cls,

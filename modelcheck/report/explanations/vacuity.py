@@ -92,6 +92,8 @@ def vacuity_json(
 
 def vacuity_span(untested: vacuity.VacuousPass, module: Module) -> Span:
     """Return the span of the responsible clause, premise or action, or else of the claim."""
+    if isinstance(untested.cause, vacuity.MistypedComparison):
+        return untested.cause.span
     if untested.name in module.promises():
         return module.promises()[untested.name]
     if isinstance(untested.cause, vacuity.UnreachedClause) and untested.cause.clause.span.line:
@@ -117,6 +119,8 @@ def _vacuity_message(
             return _unreached_clause_text(since, sources)
         case vacuity.UnusedParameter(parameter):
             return f"`{parameter}` makes no difference, as it is never read"
+        case vacuity.MistypedComparison(message):
+            return message
         case vacuity.NeverFinal():
             return "no reachable state is final"
         case vacuity.NeverRecovered(binding):

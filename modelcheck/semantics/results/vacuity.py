@@ -13,6 +13,7 @@ from modelcheck.source.frozen import frozen
 if TYPE_CHECKING:
     from modelcheck.ir.expr import Expr
     from modelcheck.semantics.trace import Binding, Trace
+    from modelcheck.source.span import Span
 
 
 @frozen(slots=True)
@@ -52,6 +53,17 @@ class UnusedParameter:
     """The claim never reads this parameter."""
 
     parameter: str
+
+
+@frozen(slots=True)
+class MistypedComparison:
+    """The claim has a comparison at `span` that is constant if its operands have their types.
+
+    CPython does not enforce those, so this is only a note, which manifests ignore.
+    """
+
+    message: str
+    span: Span
 
 
 @frozen(slots=True)
@@ -141,6 +153,7 @@ LivenessVacuityCause: TypeAlias = (
 VacuityCause: TypeAlias = (
     UnreachedClause
     | UnusedParameter
+    | MistypedComparison
     | NeverFinal
     | NeverRecovered
     | EmptyFairSet
