@@ -469,11 +469,11 @@ def _with_constants(module: Module, loaded: LoadedFile) -> Module:
     def convert(bindings: list[tuple[str, object]]) -> tuple[tuple[str, Value], ...]:
         converted: list[tuple[str, Value]] = []
         for binding in bindings:
-            with suppress(contexts.LoweringError):
+            with suppress(contexts.LoweringError, SpecError):
                 converted += constants.convert_named_constants([binding], context)
         return tuple(converted)
 
-    with suppress(contexts.LoweringError):
+    with suppress(contexts.LoweringError, SpecError):  # see `Inference.check_growth`
         module = replace(module, constants=constants.declared_constants(context))
     usage = analyse_parameter_usage(loaded, cls, module.fields)
     return replace(

@@ -57,6 +57,13 @@ SHAPES = {
             + [f"self.{x}.{y} = self.{y}" for x, y in permutations(LETTERS, 2)]
         ),
     ),
+    "constant tree": (
+        (
+            "from collections import namedtuple\nP = namedtuple('P', 'l r')\n"
+            "def tree(n): return P(tree(n - 1), tree(n - 1)) if n else None\nTREE = tree(8)"
+        ),
+        "self.n = len(TREE)",
+    ),
     "dict": ("", "self.d = {}; self.d['l'] = self.d; self.d['r'] = [self.d]"),
     "list": ("", "self.xs = []; self.xs.append(self.xs); self.xs.append({1: self.xs})"),
     "local tuple": ("", "t = None\n        for _ in range(2): t = (t, t, t)"),

@@ -378,7 +378,9 @@ class Inference:
 
     def observe_constant_field(self, actual: Type, declared: Type) -> None:
         """Record a constant in a field of a record.  Unlike an argument, it is not type-checked."""
-        if overlapping_operands(actual, declared) is not None:
+        # Each node of a constant tree has the same pair of types, which may be large.
+        key = overlapping_operands, actual, declared
+        if self.memoised(key, lambda: overlapping_operands(actual, declared)) is not None:
             self.has_mistyped_constant = True
 
     def note_conversion(self) -> None:
