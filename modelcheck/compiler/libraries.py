@@ -5,10 +5,9 @@ to rewrite it.  That is useless advice for a spec that drives, say, `cachetools.
 author wants to check that code unchanged.  `tiers.py` calls `uncompiled_libraries` to name it
 instead.
 
-A user's module is written for the compiler if it uses the spec language, or if it is a *neighbour*
-(a single file beside the spec, not in a package) with type annotations.  Any other module outside
-the standard library counts as a library.  This is a guess, so it may affect only messages, never
-the engine or a verdict.
+`ModuleOrigin.gets_rewrite_hints` guesses whether a user's module is written for the compiler.  Any
+other module outside the standard library counts as a library.  The guess may affect only messages,
+never the engine or a verdict.
 
 Tests: `tests/cli/reports/test_library_objects.py`.
 """
@@ -16,20 +15,20 @@ Tests: `tests/cli/reports/test_library_objects.py`.
 from __future__ import annotations
 
 import ast
-import sys
 from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Final
 
 from modelcheck.compiler.python_tier.frame_inspection import value_of
 from modelcheck.compiler.python_tier.installed_sources import imported_packages
+from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile, Span
 
-_NOT_LIBRARIES: Final = sys.stdlib_module_names | {"modelcheck"}
+_NOT_LIBRARIES: Final = STANDARD_PACKAGES | {"modelcheck"}
 _PLAIN_PACKAGES: Final = frozenset(
     {"__future__", "abc", "annotated_types", "collections", "copy", "dataclasses", "enum"}
     | {"functools", "itertools", "math", "modelcheck", "typing"}
@@ -88,25 +87,7 @@ def _is_library(module_name: str, file: LoadedFile) -> bool:
     module = file.user_module(module_name)
     if module is None:
         return _package(module_name) not in _NOT_LIBRARIES
-    if module_name == file.name or _uses_language(module):
-        return False
-    return not (_is_neighbour(module_name, file) and _has_annotations(module.source))
-
-
-def _is_neighbour(name: str, file: LoadedFile) -> bool:
-    return name in file.imported and not file.imported[name].namespace.get("__package__")
-
-
-def _uses_language(module: UserModule) -> bool:
-    """Return whether a module imports `modelcheck`, or a sort from another module."""
-    classes = (obj for obj in module.namespace.values() if isinstance(obj, type))
-    has_sort = any(Sort in cls.__mro__ for cls in classes)
-    return has_sort or "modelcheck" in _imported_packages(module.source)
-
-
-def _has_annotations(source: SourceFile) -> bool:
-    has_results = any(function.returns for function in source.find(ast.FunctionDef))
-    return has_results or any(node.annotation for node in source.find(ast.AnnAssign, ast.arg))
+    return module_name != file.name and not module.origin.gets_rewrite_hints
 
 
 def _imported_packages(source: SourceFile) -> Iterable[str]:
@@ -122,7 +103,8 @@ def _object_classes_at(span: Span, module: UserModule, file: LoadedFile) -> Iter
         if not isinstance(cls, type) or _is_value_class(cls):
             continue
         # A neighbour's class often compiles, and its own limits are reported in its file.
-        if not _is_neighbour(cls.__module__, file):
+        home = file.imported.get(cls.__module__)
+        if home is None or not home.origin.is_neighbour:
             yield cls
 
 

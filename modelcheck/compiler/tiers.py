@@ -364,7 +364,9 @@ def _without_doubtful_mistakes(
             if any(each.arg != "self" and not each.annotation for each in parameters):
                 untyped |= body
     # In library code these count only if they run, as they do outside the spec's folder.
-    libraries = {each.source.path for each in source.files.values() if not each.api.is_used}
+    libraries = {
+        each.source.path for each in file.imported.values() if each.origin.may_have_unreached_errors
+    }
     libraries -= {home.source.path for home, _ in source.classes}
     diagnostics = [
         CompilerFailure(source.node.name, each.message, each.help, span=each.span)

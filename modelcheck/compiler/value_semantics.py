@@ -155,7 +155,9 @@ def _run_checks(
         aliases,
         limits_bindings=not (loaded.is_grown or loaded.has_dropped_bounds),
         lists_actions=not loaded.has_logged_arguments,
-        libraries=[file.source for file in loaded.imported.values() if file.is_library],
+        libraries=[
+            file.source for file in loaded.imported.values() if file.origin.keeps_zero_counts
+        ],
     )
 
 

@@ -27,7 +27,9 @@ _Any: TypeAlias = Any  # an object of the user's program, known only at run time
 class_of: Callable[[_Any], type[_Any]] = type
 is_a: Callable[[_Any, _Any], bool] = isinstance
 
-_STANDARD_FOLDER: Final = os.__file__.rpartition(os.sep)[0] + os.sep
+STANDARD_PACKAGES: Final = sys.stdlib_module_names  # noqa: TID251
+"""The top-level names of the standard library.  A user's module may have one of them too."""
+STANDARD_FOLDER: Final = os.__file__.rpartition(os.sep)[0] + os.sep
 _IMMUTABLE_TYPE: Final = 1 << 8
 """`Py_TPFLAGS_IMMUTABLETYPE`, which no class written in Python has."""
 
@@ -35,9 +37,9 @@ _IMMUTABLE_TYPE: Final = 1 << 8
 def is_standard_namespace(namespace: Mapping[str, object]) -> bool:
     """Return whether these are the globals of a standard module, and not of a user's `sched.py`."""
     package = str(namespace.get("__name__")).partition(".")[0]
-    file = str(namespace.get("__file__", _STANDARD_FOLDER))  # A built-in module has none.
-    is_shipped = file.startswith(_STANDARD_FOLDER) or file.endswith((".so", ".pyd"))
-    return package in sys.stdlib_module_names and is_shipped
+    file = str(namespace.get("__file__", STANDARD_FOLDER))  # A built-in module has none.
+    is_shipped = file.startswith(STANDARD_FOLDER) or file.endswith((".so", ".pyd"))
+    return package in STANDARD_PACKAGES and is_shipped
 
 
 def is_standard(definition: _Any) -> bool:
@@ -51,7 +53,7 @@ def is_standard(definition: _Any) -> bool:
     module = str(definition.__module__)
     is_c_type = is_a(definition, type) and definition.__flags__ & _IMMUTABLE_TYPE
     if is_c_type or is_a(definition, BuiltinFunctionType):
-        return module.partition(".")[0] in sys.stdlib_module_names
+        return module.partition(".")[0] in STANDARD_PACKAGES
     home = getattr(sys.modules.get(module), "__dict__", {})
     return is_standard_namespace(home) and home.get(definition.__name__) is definition
 

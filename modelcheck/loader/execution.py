@@ -19,6 +19,7 @@ from typing import Final
 
 from modelcheck.host.supervisor import flush_and_exit
 from modelcheck.host.watchdog import LimitExceeded
+from modelcheck.lang.defaults import is_spec_class
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.lang.sorts import SizeError, Sort, size_limit
 from modelcheck.lang.values import LengthError
@@ -32,6 +33,7 @@ from modelcheck.loader.errors.loading import (
     ReimportFailed,
     ReplacesBuiltin,
 )
+from modelcheck.loader.module_origin import ModuleOrigin, Place, find_place
 from modelcheck.loader.parameter_overrides import (
     format_int,
     history_overrides,
@@ -45,7 +47,7 @@ from modelcheck.loader.syntax.parsed_module import (
     parse_expanded,
     reads_user_modules,
 )
-from modelcheck.loader.user_modules import component_path, is_component_module
+from modelcheck.loader.user_modules import component_path, is_component_module, is_in_folder
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
@@ -67,6 +69,7 @@ class UserModule:
     name: str
     source: SourceFile
     namespace: Mapping[str, object] = field(repr=False)
+    place: Place = Place.BESIDE_SPEC
 
     @cached_property
     def tree(self) -> ast.Module:
@@ -79,16 +82,34 @@ class UserModule:
         return language_imports.find_api_imports(self.tree)
 
     @cached_property
-    def is_library(self) -> bool:
-        """Whether it does not import `modelcheck`, and so was not written for its rules."""
-        if self.name.startswith("modelcheck."):  # a component, which need not be parsed
-            return False
-        names = [str(node.module) for node in self.source.find(ast.ImportFrom)]
-        names += [alias.name for alias in self.source.find(ast.alias)]
-        return all(name.partition(".")[0] != "modelcheck" for name in names)
+    def origin(self) -> ModuleOrigin:
+        """Where the module lies, and what it was written for."""
+        name, source = self.namespace.get("__name__"), self.source
+        classes = [obj for obj in self.namespace.values() if isinstance(obj, type)]
+        is_bundled = self.place is Place.CHECKER  # It need not be parsed.
+        return ModuleOrigin(
+            self.place,
+            is_in_package=bool(self.namespace.get("__package__")),
+            declares_spec=any(is_spec_class(cls) and cls.__module__ == name for cls in classes),
+            holds_sort=any(Sort in cls.__mro__ for cls in classes),
+            imports_checker=is_bundled or _imports_checker(source),
+            imports_language=is_bundled or self.api.is_used,
+            has_annotations=is_bundled or _has_annotations(source),
+        )
 
     def span(self, node: HasLocation) -> Span:
         return self.source.span(node)
+
+
+def _imports_checker(source: SourceFile) -> bool:
+    names = [str(node.module) for node in source.find(ast.ImportFrom)]
+    names += [alias.name for alias in source.find(ast.alias)]
+    return any(name.partition(".")[0] == "modelcheck" for name in names)
+
+
+def _has_annotations(source: SourceFile) -> bool:
+    has_results = any(function.returns for function in source.find(ast.FunctionDef))
+    return has_results or any(node.annotation for node in source.find(ast.AnnAssign, ast.arg))
 
 
 @frozen(eq=False)
@@ -114,7 +135,7 @@ class ExecutedModule:
             return None
         try:
             source = parser.read_source(Path(file), os.path.relpath(file))
-            return UserModule(name, source, self.external[name])
+            return UserModule(name, source, self.external[name], Place.ELSEWHERE)
         except (ConfigError, SpecError):
             return None
 
@@ -171,7 +192,9 @@ class ModuleRunner:
         except BaseException as error:  # noqa: BLE001  # User code can raise anything.
             raise self._to_load_error(error, limit_s) from None
         imported = {
-            name: UserModule(name, local, vars(found))
+            name: UserModule(
+                name, local, vars(found), find_place(str(found.__file__), name, self.path.parent)
+            )
             for name, found in sorted(modules.items())
             if (local := self._read_local_source(vars(found).get("__file__"))) is not None
         }
@@ -255,7 +278,7 @@ class ModuleRunner:
             return None
         if (shown := component_path(Path(filename))) is not None:
             return parser.read_source(Path(filename), shown.as_posix())
-        if not Path(filename).is_relative_to(self.path.parent) or "site-packages" in filename:
+        if not is_in_folder(self.path.parent, filename):
             return None
         shown_path = Path(self.source.path).parent / Path(filename).relative_to(self.path.parent)
         try:

@@ -1,4 +1,4 @@
-"""Classify modules as user code, standard library, installed or bundled; list a spec's files."""
+"""Find the modules that each load imports afresh, and the files on which a spec depends."""
 
 from __future__ import annotations
 
@@ -15,13 +15,10 @@ from typing import Final
 
 from modelcheck.host.installation import PACKAGE_FOLDER, package_path
 from modelcheck.ir.graph_search import depth_first
+from modelcheck.loader.module_origin import Place, find_place
 
 COMPONENT_PACKAGES: Final = ("components", "guarantees")
 """The subpackages with bundled components, which are parsed and executed like user modules."""
-
-STDLIB: Final = f"{Path(os.__file__).parent}{os.sep}"
-_SITE_PACKAGES: Final = ("site-packages", "dist-packages")
-
 
 _KNOWN_MODULES: Final[dict[str, ModuleType]] = {}
 """The module that was last classified under each name: per process, like `sys.modules`."""
@@ -34,7 +31,7 @@ def reimported_modules(folder: Path) -> dict[str, ModuleType]:
 
     Each module is inspected once, because a host such as pytest has thousands of them.
     """
-    modules, prefix = sys.modules.copy(), _path_prefix(folder)
+    modules = sys.modules.copy()
     for name, module in modules.items():
         if _KNOWN_MODULES.get(name, ...) is not module:
             _CANDIDATE_PATHS.pop(name, None)
@@ -45,7 +42,7 @@ def reimported_modules(folder: Path) -> dict[str, ModuleType]:
         name: modules[name]
         for name, path in [*_CANDIDATE_PATHS.items()]
         if name in modules
-        and (is_user_module(name, path) or is_component_module(name) or path.startswith(prefix))
+        and (is_user_module(name, path) or is_component_module(name) or is_in_folder(folder, path))
     }
 
 
@@ -68,7 +65,7 @@ def is_component_file(path: Path) -> bool:
 
 def is_in_folder(folder: Path, path: str) -> bool:
     """Return whether the module at `path` is under `folder`, and is not installed there."""
-    return path.startswith(_path_prefix(folder)) and not _is_installed(path)
+    return find_place(path, spec_folder=folder) is Place.BESIDE_SPEC
 
 
 @cache
@@ -76,10 +73,8 @@ def is_user_module(name: str, path: str) -> bool:
     """Return whether a module is source that the user may edit."""
     return (
         not name.startswith("__")
-        and name.partition(".")[0] != "modelcheck"
-        and not path.startswith(STDLIB)
+        and find_place(path, name).is_users
         and not path.endswith((*EXTENSION_SUFFIXES, ".zip"))
-        and not any(package in path for package in _SITE_PACKAGES)
     )
 
 
@@ -90,15 +85,7 @@ def _candidate_path(name: str, module: ModuleType | None) -> str | None:
     if name.partition(".")[0] in {"modelcheck", "__main__"}:
         return None
     path = _module_path(module)
-    return None if path is None or _is_installed(path) else path
-
-
-def _path_prefix(folder: Path) -> str:
-    return str(folder).removesuffix(os.sep) + os.sep
-
-
-def _is_installed(path: str) -> bool:
-    return path.startswith(STDLIB) or "site-packages" in path
+    return path if path is not None and find_place(path).is_users else None
 
 
 def _module_path(module: ModuleType | None) -> str | None:

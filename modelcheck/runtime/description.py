@@ -277,6 +277,8 @@ class SpecDescription:
     """The globals of the user's modules."""
     sources: Mapping[str, SourceFile]
     """The user's source files, by the file name of their code objects."""
+    strict_modules: Collection[object]
+    """The names of those of the user's modules whose globals may not even serve as a cache."""
     is_abstract: bool = False
     """Whether its states come from a refinement mapping."""
     has_reordered_constants: bool = False

@@ -176,21 +176,22 @@ class _Declarer:
             has_bodies=False,
         )
         external, control = self.loaded.executed.external, self.caches.control
+        elsewhere = [*filter(None, map(self.loaded.user_module, external))]
         description = SpecDescription(
             self.root,
             self.descriptions[init.name],
             tuple(self.descriptions[action.name] for action in actions),
             self.descriptions,
-            find_observations(
-                self.modules,
-                [*filter(None, map(self.loaded.user_module, external))],
-                self.installed,
-                self.root,
-            ),
+            find_observations(self.modules, elsewhere, self.installed, self.root),
             control,
             self.caches,
             (*(file.namespace for file in self.modules), *external.values()),
             {str(file.namespace.get("__file__")): file.source for file in self.modules},
+            {
+                file.namespace.get("__name__")
+                for file in (*self.modules, *elsewhere)
+                if not file.origin.may_fill_caches
+            },
             is_abstract=is_refined,
             graph_cause=None if is_refined else self.loaded.graph_cause,
             has_reordered_constants=control.saw_set_order or control.saw_map_order,

@@ -19,7 +19,6 @@ from __future__ import annotations
 
 import ast
 import gc
-import sys
 from collections.abc import Mapping
 from traceback import walk_stack
 from types import FrameType, ModuleType
@@ -36,11 +35,10 @@ from modelcheck.compiler.python_tier.input_sources import (
 )
 from modelcheck.compiler.python_tier.logging_flow import is_only_logged
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
-from modelcheck.lang.order import is_a
+from modelcheck.lang.order import STANDARD_FOLDER, STANDARD_PACKAGES, is_a
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.lints.effects import IS_CLOCK
 from modelcheck.loader.syntax.traversal import attribute_chain
-from modelcheck.loader.user_modules import STDLIB
 from modelcheck.runtime.description import OUTPUT_PACKAGES
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
@@ -49,7 +47,7 @@ _EXEMPT_CALLERS: Final = frozenset(
     {*OUTPUT_PACKAGES, "modelcheck", "threading", "queue", "copy", "pickle"}
 )
 """They use a source only for their output, for a timeout, or for a seed that they replace."""
-_TRANSPARENT: Final = sys.stdlib_module_names | {"freezegun", "time_machine"}
+_TRANSPARENT: Final = STANDARD_PACKAGES | {"freezegun", "time_machine"}
 """The packages that call a source on behalf of their caller, and so are never the site."""
 
 
@@ -136,8 +134,8 @@ def call_diagnostic(
 def package_of(frame: FrameType) -> str:
     """Return the top-level package of running code; "" for a user's `queue.py` or the like."""
     name = str(frame.f_globals.get("__name__")).partition(".")[0]
-    is_namesake = name in sys.stdlib_module_names and not frame.f_code.co_filename.startswith(
-        (STDLIB, "<")
+    is_namesake = name in STANDARD_PACKAGES and not frame.f_code.co_filename.startswith(
+        (STANDARD_FOLDER, "<")
     )
     return "" if is_namesake else name
 

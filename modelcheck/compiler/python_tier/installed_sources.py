@@ -21,8 +21,9 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.compiler.python_tier.effects import last_name
-from modelcheck.lang.order import is_standard_namespace
+from modelcheck.lang.order import STANDARD_PACKAGES, is_standard_namespace
 from modelcheck.loader.execution import UserModule
+from modelcheck.loader.module_origin import Place
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import walk
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -72,7 +73,7 @@ def installed_modules(modules: Sequence[UserModule], skipped: Collection[str]) -
     `skipped` has the top-level packages that the analyses trust without reading them.  Packages are
     found through `sys.modules`, so the spec must have been executed.
     """
-    seen = {*skipped, *sys.stdlib_module_names, *(_top_level(module.name) for module in modules)}
+    seen = {*skipped, *STANDARD_PACKAGES, *(_top_level(module.name) for module in modules)}
     remaining_bytes = _MAX_BYTES
     worklist = [*modules]
     for module in worklist:  # grows during iteration
@@ -110,7 +111,7 @@ def _source_files(package: str) -> dict[str, Path]:
 def _read_module(name: str, file: Path) -> UserModule:
     # A file of the package that nothing has imported yet has no globals.
     namespace = getattr(sys.modules.get(name), "__dict__", {})
-    module = UserModule(name, read_source(file, str(file)), namespace)
+    module = UserModule(name, read_source(file, str(file)), namespace, Place.INSTALLED)
     # Preset the cached property `tree`.  Its getter would also rewrite `@process` methods, of which
     # a library has none.
     vars(module)["tree"] = parse(module.source)

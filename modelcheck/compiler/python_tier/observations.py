@@ -8,7 +8,6 @@ at nesting depth `d` may be observed.  A use that is not known to ignore order s
 from __future__ import annotations
 
 import ast
-import sys
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
@@ -31,6 +30,7 @@ from modelcheck.compiler.python_tier.installed_sources import has_namesake, impo
 from modelcheck.ir import collection_methods as methods
 from modelcheck.ir.collection_methods import Effect, Result, methods_returning, methods_with
 from modelcheck.lang import Spec
+from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
 from modelcheck.loader.syntax.traversal import (
@@ -108,7 +108,7 @@ def find_observations(
     all_trees = [*trees, *(module.tree for module in external)]
     effects = EffectAnalysis(walk(*all_trees))
     nodes = effects.nodes
-    imports = unknown_imports(nodes, modules, sys.stdlib_module_names)
+    imports = unknown_imports(nodes, modules, STANDARD_PACKAGES)
     library = _library_effects(nodes, modules, installed)
     analysis = _analyse_orders(local, trees, nodes)
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
@@ -220,7 +220,7 @@ def _has_method_from(
     imports: Sequence[ast.AST], nodes: Sequence[ast.AST], root: ObjectDescription
 ) -> bool:
     """Return whether a decorator or mixin from one of `imports` gets `self` without a mention."""
-    packages = {*map(imported_packages(nodes).get, imports)} - sys.stdlib_module_names
+    packages = {*map(imported_packages(nodes).get, imports)} - STANDARD_PACKAGES
     return any(
         str(member.__globals__.get("__name__")).partition(".")[0] in packages
         for member in _members(root)
@@ -261,7 +261,7 @@ def _library_counters(
     own, libraries = set[str](), {module.name: module.tree for module in installed}
     for module in modules:
         name = str(module.namespace.get("__name__"))
-        if name == root.cls.__module__ or not module.is_library:
+        if name == root.cls.__module__ or not module.origin.keeps_zero_counts:
             own.add(name)
         else:
             libraries[name] = module.tree
@@ -282,7 +282,7 @@ def _library_effects(
     """Analyse the `installed` modules; a package that is not among them may do anything."""
     nodes = walk(*(module.tree for module in installed))
     is_partial = bool(
-        unknown_imports([*own, *nodes], [*modules, *installed], sys.stdlib_module_names)
+        unknown_imports([*own, *nodes], [*modules, *installed], STANDARD_PACKAGES)
         or {"import_module", "__import__", "entry_points"}.intersection(map(last_name, nodes))
     )
     is_raw = is_partial or bool(source_analyses.inspections(nodes))
@@ -373,7 +373,7 @@ def unknown_imports(
 ) -> list[ast.AST]:
     """Return the imports of code that is not analysed, `trusted` or a known package."""
     packages = imported_packages(nodes)
-    shadowed = filter(has_namesake, sys.stdlib_module_names.intersection(packages.values()))
+    shadowed = filter(has_namesake, STANDARD_PACKAGES.intersection(packages.values()))
     known = {*trusted, *KNOWN_PACKAGES}.difference(shadowed)
     known.update(module.name.partition(".")[0] for module in modules)
     return [node for node, name in packages.items() if name not in known]

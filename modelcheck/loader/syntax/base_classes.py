@@ -9,7 +9,6 @@ from __future__ import annotations
 import ast
 import builtins
 import re
-import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import field
 from enum import Enum
@@ -18,6 +17,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final, TypeAlias
 
+from modelcheck.lang.order import STANDARD_PACKAGES
+from modelcheck.loader.module_origin import Place, find_place
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import (
     all_names,
@@ -128,7 +129,7 @@ def _package_location(folder: Path) -> ModuleLocation:
 
 def _find_installed(name: str) -> Module:
     """Locate an installed top-level module. For undotted names `find_spec` runs no code."""
-    if name in sys.stdlib_module_names:
+    if name in STANDARD_PACKAGES:
         return OpaqueModule.STANDARD
     try:
         module_spec = find_spec(name)
@@ -271,7 +272,9 @@ def imports_language(path: Path, source: SourceFile, seen: set[Path]) -> bool:
             match ref.locate(path.parent):
                 case OpaqueModule.LANGUAGE:
                     return True
-                case ModuleLocation(file=Path() as file) if "site-packages" not in file.parts:
+                case ModuleLocation(file=Path() as file) if (
+                    find_place(str(file)) is not Place.INSTALLED
+                ):
                     if file not in seen and imports_language(file, _read_or_empty(file), seen):
                         return True
                 case _:

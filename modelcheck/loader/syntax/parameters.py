@@ -13,13 +13,13 @@ from __future__ import annotations
 
 import ast
 import os
-import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import field, replace
 from pathlib import Path
 from typing import Literal, TypeAlias
 
+from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader.syntax import traversal
 from modelcheck.loader.syntax.language_imports import ApiImports, find_api_imports
 from modelcheck.source.frozen import frozen
@@ -270,7 +270,7 @@ def _plain_constants(tree: ast.Module) -> dict[ast.stmt, tuple[str, ast.expr]]:
 def may_be_user_module(name: str, importer: SourceFile) -> bool:
     """Return whether an import may find user code: a `sched.py` beside the file hides Python's."""
     package = name.partition(".")[0]
-    if package not in sys.stdlib_module_names:
+    if package not in STANDARD_PACKAGES:
         return package not in {"modelcheck", "annotated_types"}
     path = Path(importer.location or importer.path)
     files = {path.parent / f"{package}.py", path.parent / package / "__init__.py"}

@@ -21,8 +21,7 @@ from __future__ import annotations
 import sys
 from typing import Final
 
-from modelcheck.lang.defaults import is_spec_class
-from modelcheck.lang.order import is_standard_namespace
+from modelcheck.lang.order import STANDARD_PACKAGES, is_standard_namespace
 from modelcheck.runtime.description import OUTPUT_PACKAGES, SpecDescription
 
 INERT_PACKAGES: Final = frozenset(
@@ -38,12 +37,7 @@ class ModuleKinds:
     def __init__(self, description: SpecDescription) -> None:
         self.user = {namespace.get("__name__") for namespace in description.namespaces}
         """The modules that are not installed.  They include `watched_whole`."""
-        self._with_specs = {
-            namespace.get("__name__")
-            for namespace in description.namespaces
-            for cls in filter(is_spec_class, namespace.values())
-            if cls.__module__ == namespace.get("__name__")
-        }
+        self._with_specs = description.strict_modules
         """The modules that declare a spec.  All are among `watched_whole`."""
         self.watched_whole = {
             namespace.get("__name__"): namespace
@@ -66,7 +60,7 @@ class ModuleKinds:
 def is_trusted(module: object) -> bool:
     """Return whether a module's name is that of Python's own or of an inert package."""
     package = str(module).partition(".")[0]
-    if package not in sys.stdlib_module_names:
+    if package not in STANDARD_PACKAGES:
         return package in INERT_PACKAGES
     # A step may have imported the user's own `sched.py`.
     namespace = getattr(sys.modules.get(package), "__dict__", {"__name__": package})

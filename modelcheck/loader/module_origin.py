@@ -1,0 +1,102 @@
+"""Classify a module once: where it lies, what it was written for, and what follows from that.
+
+Several parts of the checker treat a "library" differently from a spec.  They draw the line in
+different places on purpose, so each has a policy of `ModuleOrigin` that is named for its effect.
+Whether a name or a class is Python's own is decided in `lang/order.py`, which every layer can use.
+
+Tests: `tests/unit/loader/test_module_origin.py`.
+"""
+
+from __future__ import annotations
+
+import sysconfig
+from enum import Enum, auto
+from functools import cache
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from modelcheck.lang.order import STANDARD_FOLDER
+
+_INSTALLED_NAMES: Final = frozenset({"site-packages", "dist-packages"})
+"""`sysconfig` lists neither the user's site folder nor that of another environment on the path."""
+
+
+class Place(Enum):
+    """Where a module lies.  The first that fits applies."""
+
+    CHECKER = auto()
+    INSTALLED = auto()
+    STANDARD = auto()
+    BESIDE_SPEC = auto()
+    """In the spec's folder, or below it."""
+    ELSEWHERE = auto()
+
+    @property
+    def is_users(self) -> bool:
+        return self in {Place.BESIDE_SPEC, Place.ELSEWHERE}
+
+
+@cache
+def find_place(path: str, name: str = "", spec_folder: Path | None = None) -> Place:
+    """Return the place of the module `name`, whose file or folder is `path`.
+
+    Paths are compared by whole components.  The checker's modules are known by their names.
+    """
+    if name.partition(".")[0] == "modelcheck":
+        return Place.CHECKER
+    file = Path(path)
+    if not _INSTALLED_NAMES.isdisjoint(file.parts) or any(
+        map(file.is_relative_to, _site_folders())
+    ):
+        return Place.INSTALLED
+    if path.startswith(STANDARD_FOLDER):
+        return Place.STANDARD
+    is_beside = spec_folder is not None and file.is_relative_to(spec_folder)
+    return Place.BESIDE_SPEC if is_beside else Place.ELSEWHERE
+
+
+@cache
+def _site_folders() -> tuple[str, str]:
+    return sysconfig.get_path("purelib"), sysconfig.get_path("platlib")
+
+
+class ModuleOrigin(NamedTuple):
+    """The facts about an executed module, and the policies that depend on them."""
+
+    place: Place
+    is_in_package: bool
+    declares_spec: bool
+    """Whether it defines a spec or a component."""
+    holds_sort: bool
+    """Whether it defines or imports a sort."""
+    imports_checker: bool
+    """Whether it imports any part of `modelcheck`."""
+    imports_language: bool
+    """Whether it imports a name of the spec language, such as `require`."""
+    has_annotations: bool
+
+    @property
+    def is_neighbour(self) -> bool:
+        """Whether it is a single file beside the spec."""
+        return self.place is Place.BESIDE_SPEC and not self.is_in_package
+
+    @property
+    def keeps_zero_counts(self) -> bool:
+        """Whether its `Counter`s behave as in CPython: it was not written for the checker."""
+        return not self.imports_checker
+
+    @property
+    def may_fill_caches(self) -> bool:
+        """Whether a step may change its globals, as long as they behave as a cache."""
+        return not self.declares_spec
+
+    @property
+    def gets_rewrite_hints(self) -> bool:
+        """Whether notes say how to make it compile.  This is a guess, so only for messages."""
+        is_typed_neighbour = self.is_neighbour and self.has_annotations
+        return self.imports_checker or self.holds_sort or is_typed_neighbour
+
+    @property
+    def may_have_unreached_errors(self) -> bool:
+        """Whether an unknown name or a `global` in it is an error only if that code runs."""
+        return not self.imports_language
