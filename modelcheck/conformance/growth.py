@@ -6,7 +6,7 @@ import ast
 import operator
 from bisect import bisect_left
 from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import field, replace
 from pathlib import Path
 from types import ModuleType
@@ -18,6 +18,7 @@ from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang import Component, Ordered, Spec
+from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.lang.sequential import public_methods
 from modelcheck.lang.sorts import Sort, size_limit
 from modelcheck.loader.definition_graph import DefinitionGraph
@@ -392,6 +393,7 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
     }
     name = real.stem if real.stem not in {"__main__", *namespaces} else f"{real.stem}_mapping"
     module = empty_module(name, real)
+    vars(module)[IMPORT_SCOPE] = nullcontext()  # while it is loaded
     loaded = {name: _as_module(name, namespace) for name, namespace in namespaces.items()}
     folders = real.parent, Path(str(file.namespace["__file__"])).parent
     try:
@@ -406,6 +408,7 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
                 loading.MappingFileFailed(str(error), hint, span=diagnostics[0].span)
             ) from None
         raise ConfigError(*map(_in_mapping, diagnostics)) from None
+    vars(module)[IMPORT_SCOPE] = file.executed.import_scope
     return vars(module)
 
 

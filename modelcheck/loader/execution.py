@@ -8,6 +8,7 @@ import os
 import sys
 import traceback
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import field, replace
 from enum import Enum
 from functools import cached_property
@@ -15,11 +16,12 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from pathlib import Path
 from traceback import FrameSummary
 from types import CodeType, FrameType, ModuleType
-from typing import Final
+from typing import Final, cast
 
 from modelcheck.host.supervisor import flush_and_exit
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang.defaults import is_spec_class
+from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.lang.sorts import SizeError, Sort, size_limit
 from modelcheck.lang.values import LengthError
@@ -125,6 +127,11 @@ class ExecutedModule:
     external: Mapping[str, Mapping[str, object]] = field(repr=False)
     run_instrumented: Callable[[Instrumentation], ExecutedModule] = field(repr=False)
     """Executes the file again, with the same parameters."""
+
+    @property
+    def import_scope(self) -> AbstractContextManager[None]:
+        """The context in which imports give the modules of this execution."""
+        return cast("AbstractContextManager[None]", self.namespace[IMPORT_SCOPE])
 
     def find_user_module(self, name: str) -> UserModule | None:
         """Return an imported user module, or `None` for a component or an unreadable one."""

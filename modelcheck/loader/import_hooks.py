@@ -1,7 +1,8 @@
 """Import hooks that apply parameter overrides and AST rewrites to user modules.
 
 One spec is often loaded several times under different parameters, so each load imports the user's
-modules afresh.  This is not a sandbox: specs are kept apart by `host/supervisor.py`.
+modules afresh, and keeps them in a `ModuleTable`.  This is not a sandbox: specs are kept apart by
+`host/supervisor.py`.
 """
 
 from __future__ import annotations
@@ -29,17 +30,19 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import decode_source
 from pathlib import Path
 from types import CodeType, ModuleType
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
-import modelcheck
 from modelcheck.host.build_id import build_id, store_for_build
 from modelcheck.host.cache import cache_key, default_cache
 from modelcheck.host.installation import PACKAGE_FOLDER
 from modelcheck.host.overrun import enforced
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
+from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.loader import user_modules
+from modelcheck.loader.module_table import Modules, ModuleTable, bind_component_packages
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.loader.syntax.exception_handlers import protect_guards
+from modelcheck.loader.syntax.inner_imports import has_inner_import, scope_inner_imports
 from modelcheck.loader.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.loader.syntax.parsed_module import cached_by_source, with_processes_expanded
 from modelcheck.loader.syntax.parser import PATCHED_MODULES, with_patch_targets
@@ -48,11 +51,12 @@ from modelcheck.source.span import SourceFile
 ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
 """Parameter values, by module name and parameter name."""
 
-_Modules: TypeAlias = dict[str, ModuleType]
 _Rewrite: TypeAlias = Callable[[ast.Module], ast.Module]
 
-_FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, _Modules]]] = {}
-"""The overrides and imports of each spec file's first load: per process, like `sys.modules`."""
+_FIRST_IMPORTS: Final[dict[str, tuple[ParameterOverrides, Modules, Modules]]] = {}
+"""The overrides, imports and later imports of each spec file's first load, in this process."""
+_FIRST_LATE_IMPORTS: Final[dict[tuple[str, bytes, str], ModuleType]] = {}
+"""The first copy of each module that only functions import, by file, source and overrides."""
 
 _IMPORT_OBSERVER: Final = ContextVar[Callable[[Path], None] | None]("observer", default=None)
 
@@ -97,20 +101,27 @@ def run_module(
     limit_s: float,
     give_up: GiveUpCallback | None = None,
     instrumentation: canonical_iteration.Instrumentation = canonical_iteration.CANONICAL_ITERATION,
-) -> _Modules:
+) -> Modules:
     """Run `code` as `module` with `folder` on the path, and return the user modules it imports.
 
-    User modules and bundled components are executed afresh, and none stays in `sys.modules`.  If
-    one cannot be executed twice (it registers a metric, say), the modules of the first load are
-    reused, provided that they had the same `overrides`.  Printed text goes to standard error.
+    User modules and bundled components are executed afresh, and none stays in `sys.modules`: they
+    return there within the `ModuleTable` that each has as a global.  If one cannot be executed
+    twice (it registers a metric, say), the modules of the first load are reused, provided that they
+    had the same `overrides`.  Printed text goes to standard error.
     Raises: what the module raises; `ReimportError`; `ReplacedBuiltin`; `ModuleTimeout` after
     `limit_s` seconds of processor time.  If the module cannot be interrupted, `give_up` is called.
     """
+    table: ModuleTable = ModuleTable(
+        module, folder, lambda name, path: _LateLoader(name, path, table, overrides)
+    )
+    vars(module)[IMPORT_SCOPE] = table
     initial_globals = dict(vars(module))
-    first_overrides, first_imports = _FIRST_IMPORTS.get(code.co_filename, (overrides, {}))
-    finder = _UserModuleFinder(folder, overrides, first_imports, instrumentation)
+    first_overrides, first_imports, first_late = _FIRST_IMPORTS.get(
+        code.co_filename, (overrides, {}, {})
+    )
+    finder = _UserModuleFinder(folder, overrides, first_imports, instrumentation, table)
 
-    def run(preloaded: _Modules) -> _Modules:
+    def run(preloaded: Modules, late: Modules) -> Modules:
         check_deadline = _deadline_check(limit_s)
         with _import_scope(module, folder, finder) as imported, _preserve_io(), _bounded(limit_s):
             sys.modules.update(preloaded)
@@ -118,25 +129,29 @@ def run_module(
                 lambda: _execute_and_check_builtins(code, module), check_deadline, give_up
             )
             _import_deferred_histories(module, folder, instrumentation)
+            path = sys.path or []  # The spec may have added a folder, or assigned anything.
+        table.fill(imported, late, path)
         loaded = {**imported, module.__name__: module}
         for each in loaded.values():
             getattr(each, "__dict__", {}).get(PATCHED_MODULES, {}).update(loaded)
         return imported
 
+    late: Modules = {}
     try:
-        imported = run({})
+        imported = run({}, late)
     except ReimportError:
         if overrides != first_overrides:
             raise
         vars(module).clear()
         vars(module).update(initial_globals)
-        return run(first_imports)
-    _FIRST_IMPORTS.setdefault(code.co_filename, (overrides, imported))
+        # Executions that share their modules must also share those that functions import.
+        return run(first_imports, first_late)
+    _FIRST_IMPORTS.setdefault(code.co_filename, (overrides, imported, late))
     return imported
 
 
 def run_with_modules(
-    code: CodeType, module: ModuleType, folders: tuple[Path, Path], loaded: _Modules, limit_s: float
+    code: CodeType, module: ModuleType, folders: tuple[Path, Path], loaded: Modules, limit_s: float
 ) -> None:
     """Run `code` as `module` with `folders` on the path, and the `loaded` modules importable.
 
@@ -232,9 +247,9 @@ def _restore_handler(number: int, handler: Callable[..., object] | int | None) -
 
 
 @contextmanager
-def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> Generator[_Modules]:
+def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> Generator[Modules]:
     """Install the hooks; on exit, move the imported user modules to the yielded dict."""
-    imported: _Modules = {}
+    imported: Modules = {}
     saved = sys.path, sys.meta_path, sys.dont_write_bytecode
     hidden = user_modules.reimported_modules(folder)
     if module.__name__ in sys.modules:
@@ -256,16 +271,13 @@ def _import_scope(module: ModuleType, folder: Path, finder: MetaPathFinder) -> G
                 del sys.modules[name]
         finally:  # Ctrl-C during the scan must not lose the caller's modules.
             sys.modules.update(hidden)
-            for name in user_modules.COMPONENT_PACKAGES:
-                vars(modelcheck).pop(name, None)
-                if f"modelcheck.{name}" in hidden:
-                    setattr(modelcheck, name, hidden[f"modelcheck.{name}"])
+            bind_component_packages(hidden)
 
 
 class _LoadedFileFinder(MetaPathFinder, Loader):
     """Gives `import specs.isis` the definitions of the module that was loaded as `isis`."""
 
-    def __init__(self, loaded: _Modules) -> None:
+    def __init__(self, loaded: Modules) -> None:
         self._by_file = {getattr(module, "__file__", None): module for module in loaded.values()}
 
     def find_spec(
@@ -291,10 +303,12 @@ class _UserModuleFinder(MetaPathFinder):
         self,
         folder: Path,
         overrides: ParameterOverrides,
-        earlier: _Modules,
+        earlier: Modules,
         instrumentation: canonical_iteration.Instrumentation,
+        table: ModuleTable,
     ) -> None:
         self._instrumentation = instrumentation
+        self._table = table
         self._folder = folder
         self._overrides = overrides
         self._earlier = earlier
@@ -315,13 +329,15 @@ class _UserModuleFinder(MetaPathFinder):
             or values is not None
             or (user_modules.is_in_folder(self._folder, file) and not is_checker)
         ):
-            spec.loader = _RewritingLoader(name, file, earlier, values or {}, self._instrumentation)
+            spec.loader = _RewritingLoader(
+                name, file, self._table, earlier, values or {}, self._instrumentation
+            )
         elif not user_modules.is_user_module(fullname, file):
             return None
         elif (external := self._instrumentation.external) is not None:
-            spec.loader = _RewritingLoader(name, file, earlier, {}, external)
+            spec.loader = _RewritingLoader(name, file, self._table, earlier, {}, external)
         else:
-            spec.loader = _UserModuleLoader(name, file, earlier)
+            spec.loader = _UserModuleLoader(name, file, self._table, earlier)
         return spec
 
     def _find_installed(self, fullname: str, path: Sequence[str] | None) -> ModuleSpec | None:
@@ -342,15 +358,26 @@ def _notify_observer(name: str, path: Sequence[str] | None, spec: ModuleSpec | N
 
 
 class _UserModuleLoader(SourceFileLoader):
-    """Loads a module unchanged; `earlier` is that module in the first load of the spec, if any."""
+    """Loads a module into `table`; `earlier` is that module in the spec's first load, if any."""
 
-    def __init__(self, fullname: str, path: str, earlier: ModuleType | None) -> None:
+    def __init__(
+        self, fullname: str, path: str, table: ModuleTable, earlier: ModuleType | None
+    ) -> None:
         super().__init__(fullname, path)
-        self._earlier = earlier
+        self._table, self._earlier = table, earlier
+
+    def get_code(self, fullname: str) -> CodeType | None:
+        """Return the code, which is unchanged unless a function has an `import`."""
+        code = super().get_code(fullname)
+        if code is None or not has_inner_import(code):
+            return code
+        tree = scope_inner_imports(ast.parse(self.get_data(self.path), self.path))
+        return compile(tree, self.path, "exec", dont_inherit=True)
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module.  Raises: `ReimportError` if the same source succeeded earlier."""
         self._source = self.get_data(self.path)
+        vars(module)[IMPORT_SCOPE] = self._table
         try:
             super().exec_module(module)
         except Exception as error:
@@ -360,6 +387,29 @@ class _UserModuleLoader(SourceFileLoader):
             raise
 
 
+class _LateLoader(_UserModuleLoader):
+    """Loads a module that is first imported after the load, by a function."""
+
+    def __init__(
+        self, fullname: str, path: str, table: ModuleTable, overrides: ParameterOverrides
+    ) -> None:
+        super().__init__(fullname, path, table, None)
+        self._overrides = overrides
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Execute the module; if it cannot be executed twice, put the first copy in its place."""
+        key = self.path, self.get_data(self.path), repr(self._overrides)
+        try:
+            super().exec_module(module)
+        except Exception as error:
+            first = _FIRST_LATE_IMPORTS.get(key) or self._table.hidden.get(self.name)
+            if isinstance(error, ImportError) or getattr(first, "__file__", None) != self.path:
+                raise
+            sys.modules[self.name] = cast("ModuleType", first)
+        else:
+            _FIRST_LATE_IMPORTS.setdefault(key, module)
+
+
 class _RewritingLoader(_UserModuleLoader):
     """Loads a module with its parameters substituted and its iteration order made canonical."""
 
@@ -367,11 +417,12 @@ class _RewritingLoader(_UserModuleLoader):
         self,
         fullname: str,
         path: str,
+        table: ModuleTable,
         earlier: ModuleType | None,
         values: Mapping[str, LiteralValue],
         instrumentation: canonical_iteration.Instrumentation,
     ) -> None:
-        super().__init__(fullname, path, earlier)
+        super().__init__(fullname, path, table, earlier)
         self._instrumentation = instrumentation
         self._values = values
 
@@ -431,7 +482,7 @@ def _compile_with_overrides(
     if values:
         tree = substitute_matching(tree, source, values)
     return compile(
-        protect_guards(with_patch_targets(rewrite(tree), source)),
+        scope_inner_imports(protect_guards(with_patch_targets(rewrite(tree), source))),
         source.path,
         "exec",
         dont_inherit=True,

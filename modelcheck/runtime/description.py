@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import takewhile
@@ -275,6 +275,8 @@ class SpecDescription:
     caches: CacheMonitor
     namespaces: tuple[Mapping[str, object], ...]
     """The globals of the user's modules."""
+    import_scope: AbstractContextManager[None]
+    """Within it, `sys.modules` has those modules.  The user's code must run there."""
     sources: Mapping[str, SourceFile]
     """The user's source files, by the file name of their code objects."""
     strict_modules: Collection[object]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import redirect_stderr, redirect_stdout
+from contextlib import AbstractContextManager, redirect_stderr, redirect_stdout
 from contextvars import Context, copy_context
 from dataclasses import replace
 from operator import attrgetter
@@ -21,6 +21,7 @@ from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import Value
+from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.runtime.structure import PyObject
@@ -45,10 +46,15 @@ class DebugCall:
     state: Callable[[], State | None]
     """Returns the current state of `instance`, or `None` while a field has no value."""
 
+    @property
+    def import_scope(self) -> AbstractContextManager[None]:
+        """The scope in which to make the call."""
+        return import_scope(type(self.instance))
+
     def run_quietly(self, profile: Callable[[FrameType, str, object], None] | None = None) -> None:
         """Make the call under `sys.setprofile(profile)`, and discard its output and its error."""
         previous, output = sys.getprofile(), io.StringIO()
-        with redirect_stdout(output), redirect_stderr(output):
+        with self.import_scope, redirect_stdout(output), redirect_stderr(output):
             sys.setprofile(profile)
             try:
                 self.context.run(self.method, *self.arguments)

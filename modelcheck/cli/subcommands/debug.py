@@ -195,7 +195,8 @@ def _run_in_debugger(entry: DebugCall, label: str, format_result: Callable[[obje
     """Run `entry` under pdb, then print `format_result` of its return value."""
     debugger = _SpecDebugger()
     try:
-        returned: object = entry.context.run(debugger.runcall, entry.method, *entry.arguments)
+        with entry.import_scope:
+            returned: object = entry.context.run(debugger.runcall, entry.method, *entry.arguments)
     except Exception as error:  # noqa: BLE001  # the exception is what the user is debugging
         emit(f"{label} raised {type(error).__name__}: {error}".removesuffix(": "))
         return

@@ -186,6 +186,7 @@ class _Declarer:
             control,
             self.caches,
             (*(file.namespace for file in self.modules), *external.values()),
+            self.loaded.executed.import_scope,
             {str(file.namespace.get("__file__")): file.source for file in self.modules},
             {
                 file.namespace.get("__name__")

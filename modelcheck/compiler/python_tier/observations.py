@@ -27,6 +27,7 @@ from modelcheck.compiler.python_tier.effects import (
     last_name,
 )
 from modelcheck.compiler.python_tier.installed_sources import has_namesake, imported_packages
+from modelcheck.compiler.python_tier.late_sources import computed_imports, late_modules
 from modelcheck.ir import collection_methods as methods
 from modelcheck.ir.collection_methods import Effect, Result, methods_returning, methods_with
 from modelcheck.lang import Spec
@@ -103,13 +104,15 @@ def find_observations(
 
     The order of dicts is traced only through the `local` ones; what reaches other code keeps it.
     """
+    external = (*external, *late_modules((*local, *external)))
     modules = (*local, *external)
     trees = [inline_iterators(module.tree, module.namespace) for module in local]
     all_trees = [*trees, *(module.tree for module in external)]
     effects = EffectAnalysis(walk(*all_trees))
     nodes = effects.nodes
-    imports = unknown_imports(nodes, modules, STANDARD_PACKAGES)
-    library = _library_effects(nodes, modules, installed)
+    computed = computed_imports(nodes)
+    imports = unknown_imports(nodes, modules, STANDARD_PACKAGES) + computed
+    library = _library_effects(nodes, modules, installed, has_computed_import=bool(computed))
     analysis = _analyse_orders(local, trees, nodes)
     masks = {name: mask for (scope, name), mask in analysis.masks.items() if scope == _ATTRIBUTE}
     inspections = source_analyses.inspections(nodes)
@@ -119,7 +122,7 @@ def find_observations(
     reflections: list[ast.AST] = []
     if is_reflective and exposure is not _Exposure.NONE:
         reflections += [*inspections, *_raw_uses(nodes, root)]
-    opaque = unknown_imports(nodes, modules, PLAIN_MODULES)
+    opaque = unknown_imports(nodes, modules, PLAIN_MODULES) + computed
 
     def may_be_given_away() -> bool:
         """Return whether the code behind an opaque import may be given the spec."""
@@ -277,11 +280,15 @@ class _LibraryEffects(NamedTuple):
 
 
 def _library_effects(
-    own: Sequence[ast.AST], modules: Sequence[UserModule], installed: Sequence[UserModule]
+    own: Sequence[ast.AST],
+    modules: Sequence[UserModule],
+    installed: Sequence[UserModule],
+    *,
+    has_computed_import: bool,
 ) -> _LibraryEffects:
     """Analyse the `installed` modules; a package that is not among them may do anything."""
     nodes = walk(*(module.tree for module in installed))
-    is_partial = bool(
+    is_partial = has_computed_import or bool(
         unknown_imports([*own, *nodes], [*modules, *installed], STANDARD_PACKAGES)
         or {"import_module", "__import__", "entry_points"}.intersection(map(last_name, nodes))
     )

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from modelcheck.conformance.blame.prober import Arguments, Attempt, Prober, event_elements
 from modelcheck.conformance.search.problem import Problem, SearchResult, SearchStatus
 from modelcheck.engines.model import ModelState
+from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.loader.syntax.parsed_module import running_tree
@@ -187,7 +188,9 @@ def _false_guard(
     def run() -> FalseGuard | None:
         current_run.set(LoggedChoices(pattern.choices or ()))
         try:
-            attrgetter(name)(prober.model.view(state))(*arguments)
+            instance = prober.model.view(state)
+            with import_scope(type(instance)):
+                attrgetter(name)(instance)(*arguments)
         except Disabled as error:
             return explain_disabled(error, show, running_tree)
         except Exception:  # noqa: BLE001  # an argument is `ANY`

@@ -22,7 +22,7 @@ from modelcheck.source.span import is_generated, origin_of
 
 _HOOKS: Final = "__guards__"
 _CREATE_NO_GENERATOR: Final = ("require", "print")
-_BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
+BLOCKS: Final = ("body", "orelse", "finalbody", "handlers", "cases")
 
 
 def protect_guards(tree: ast.Module) -> ast.Module:
@@ -40,7 +40,7 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> bool:
     """Rewrite the statements within `parent`, and return whether any has changed."""
     is_in_function |= isinstance(parent, ast.FunctionDef | ast.AsyncFunctionDef)
     has_changed = False
-    for name in _BLOCKS:
+    for name in BLOCKS:
         block: list[ast.AST] = getattr(parent, name, [])
         for node in [*block]:
             has_changed |= _rewrite_blocks(node, is_in_function=is_in_function)

@@ -14,6 +14,7 @@ from typing import Final
 
 from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.loader.syntax.exception_handlers import protect_guards
+from modelcheck.loader.syntax.inner_imports import scope_inner_imports
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean, shell_quote
 from modelcheck.source.span import SourceFile, Span, char_column, file_span, is_generated
@@ -86,7 +87,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", SyntaxWarning)
             code = compile(
-                protect_guards(with_patch_targets(tree, source)),
+                scope_inner_imports(protect_guards(with_patch_targets(tree, source))),
                 filename,
                 "exec",
                 dont_inherit=True,

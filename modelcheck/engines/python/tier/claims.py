@@ -163,7 +163,7 @@ class ClaimGuard:
         )
         recorded = partial(self._instances.globals.guarded, recorded)
         try:
-            with runner.output:
+            with runner.import_scope, runner.output:
                 control.saw_set_order, control.fuel = False, MAX_ITERATIONS
                 control.saw_ties = False
                 result = control.call(recorded)
@@ -213,7 +213,7 @@ class ClaimGuard:
         """Evaluate again, perhaps much later, for `cache_audit.py`."""
         instances, output = self._instances, self._runner.output
         self._control.fuel, was_muted, output.is_muted = MAX_ITERATIONS, output.is_muted, True
-        with output:
+        with self._runner.import_scope, output:
             result = result_or_error(lambda: _verdict(evaluate()))
         output.is_muted = was_muted
         self.undo(view)
@@ -543,7 +543,7 @@ def guarded_formula(runner: MethodRunner, method: MethodDescription) -> Callable
     def build(view: PyObject, labels: tuple[PyObject, ...]) -> PyObject:
         runner.control.fuel = MAX_ITERATIONS
         try:
-            with runner.output:
+            with runner.import_scope, runner.output:
                 return runner.control.call(_call, callee, view, labels)
         except Disabled:
             if not labels:

@@ -171,6 +171,7 @@ class MethodRunner:
         self.options = choices.Options(self.instances)
         self.locator = choices.Locator(description.sources, description.init.span.path)
         self.output = choices.OutputLimiter()
+        self.import_scope = description.import_scope
         self.cache_audit = CacheAudit(self.instances, self.locator, self.output)
         self.rejections = Rejections(self.instances, self.locator, self.callee)
         self.control = description.control
@@ -222,7 +223,7 @@ class MethodRunner:
         if state is None:  # The spec's file may have been executed again since the snapshot.
             library.rebase()
         try:
-            with self.output:
+            with self.import_scope, self.output:
                 return self.instances.globals.guarded(expand)
         except (SpecError, ComparedValue, HeldReference):
             # Each of these may restart the search in a more general mode, with the libraries still

@@ -146,7 +146,7 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
             owner = component_at(instance, method.path)
             control.fuel, was_muted, output.is_muted = MAX_ITERATIONS, output.is_muted, True
             try:
-                with output:
+                with self.runner.import_scope, output:
                     method.function(owner, *arguments)
             finally:
                 output.is_muted = was_muted

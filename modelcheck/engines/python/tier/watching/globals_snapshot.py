@@ -208,8 +208,9 @@ class GlobalsSnapshot:
     """Finds and copies globals, class attributes, default arguments and what they contain.
 
     The constructor takes the snapshot; `pin` is `Heap.pin`.  Each run must be within `guarded`, and
-    be followed by `update_libraries` if `may_have_libraries`.  The other public methods may be
-    called in any order.  An object that is watched stays so, in the same group.
+    be followed by `update_libraries` if `may_have_libraries`, all within the spec's import scope.
+    The other public methods may be called in any order.  An object that is watched stays so, in the
+    same group.
 
     The standard library's modules, classes and functions are taken to be constant.
     Raises: `SpecError` if the code may name an object whose changes cannot be detected.
@@ -227,8 +228,9 @@ class GlobalsSnapshot:
         self.library = VersionedCopies()
         """What libraries hold.  It may change, if it is only a cache."""
 
-        self._module_count = len(sys.modules)
+        self._module_count = 0
         """The number of modules when last checked, by which an import in a run is noticed."""
+        self._module_names: set[str] = set()
         self._import_hook = ImportHook(self._around_import)
 
         # The state of the two searches
@@ -246,14 +248,17 @@ class GlobalsSnapshot:
 
         # What is derived from the searches
         root = description.root
-        self.sentinels = find_sentinels(root.cls, {*root.fields, *root.components})
+        with description.import_scope:
+            self.sentinels = find_sentinels(root.cls, {*root.fields, *root.components})
         """The pinned objects that keep their identity even within the default of a field."""
         self._pinner = _ConstantPinner(description, self._children, self.constants, pin)
         self._pinner.add_roots(*self.sentinels.values())
         self.held = self._pinner.held
         """What modules, classes and caches hold, by `id`, apart from the defaults of fields."""
         self._guard = _UseGuard(description, self._modules.user)
-        self._take_snapshot()
+        with description.import_scope:
+            self._note_new_modules()
+            self._take_snapshot()
 
     def _take_snapshot(self) -> None:
         """Run both searches, and pin what they have found."""
@@ -420,11 +425,16 @@ class GlobalsSnapshot:
         self._pinner.add_roots(obj)
         self._search_through_code([_Reached(obj, name, self.library)])
 
+    def _note_new_modules(self) -> set[str]:
+        """Return the names that `sys.modules` has gained since the last call."""
+        new = sys.modules.keys() - self._module_names
+        self._module_names |= new
+        self._module_count = len(sys.modules)
+        return new
+
     def _watch_late_imports(self) -> None:
         """Follow the `import` statements within functions again, now that more have run."""
-        new = [*sys.modules][self._module_count :]  # They are in the order of their import.
-        self._module_count = len(sys.modules)
-        if any(map(self._modules.is_watched, new)):
+        if any(map(self._modules.is_watched, self._note_new_modules())):
             for obj in [*self._reached.values()]:
                 if is_a(obj, FunctionType):
                     self._search_through_code(self._enter_globals(obj, is_required=False))
@@ -439,8 +449,9 @@ class GlobalsSnapshot:
         """
         is_new = id(cls) not in self._reached and cls.__module__ not in self._modules.watched_whole
         if is_new and self._modules.is_watched(cls.__module__):
-            self._search_through_code([_Reached(cls, cls.__name__, self.library)])
-            self._pinner.pin_new()
+            with self._description.import_scope:
+                self._search_through_code([_Reached(cls, cls.__name__, self.library)])
+                self._pinner.pin_new()
 
     def keep_watching(self, constant: PyObject, name: str) -> None:
         """Watch a constant in every run, even a cached value, since a graph refers to it."""

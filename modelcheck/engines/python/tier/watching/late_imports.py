@@ -43,7 +43,7 @@ class ImportHook:
         with self._suspended():
             spec = find_spec(name)
         loader = getattr(spec, "loader", None)
-        if type(loader) is not SourceFileLoader:
+        if not isinstance(loader, SourceFileLoader):
             return None
 
         def execute_once(module: ModuleType) -> None:

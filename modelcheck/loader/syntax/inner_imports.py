@@ -1,0 +1,47 @@
+"""An AST rewrite that gives an `import` within a function the modules of its own execution.
+
+    def __eq__(self, other):            def __eq__(self, other):
+        from bank import Account            with __import_scope__:
+                                                from bank import Account
+
+The Python tier runs whole steps in that scope (`loader/module_table.py`).  The rewrite is for all
+the other places in which the checker calls the user's code: to compare, copy or print an object,
+or to compute a constant.
+"""
+
+from __future__ import annotations
+
+import ast
+from opcode import opmap
+from types import CodeType
+
+from modelcheck.lang.import_scope import IMPORT_SCOPE
+from modelcheck.loader.syntax.exception_handlers import BLOCKS
+from modelcheck.loader.syntax.traversal import located
+
+
+def scope_inner_imports(tree: ast.Module) -> ast.Module:
+    """Rewrite `tree` in place, preserving source positions."""
+    _rewrite_blocks(tree, is_in_function=False)
+    return tree
+
+
+def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> None:
+    is_in_function |= isinstance(parent, ast.FunctionDef | ast.AsyncFunctionDef)
+    for name in BLOCKS:
+        block: list[ast.AST] = getattr(parent, name, [])
+        for index, node in enumerate(block):
+            _rewrite_blocks(node, is_in_function=is_in_function)
+            if is_in_function and isinstance(node, ast.Import | ast.ImportFrom):
+                scope = ast.withitem(ast.Name(IMPORT_SCOPE, ast.Load()))
+                block[index] = located(ast.With([scope], [node]), node)
+
+
+def has_inner_import(code: CodeType) -> bool:
+    """Return whether a function or class within `code` has an `import` statement."""
+    # Each instruction has one byte of argument.
+    return any(
+        opmap["IMPORT_NAME"] in inner.co_code[::2] or has_inner_import(inner)
+        for inner in code.co_consts
+        if isinstance(inner, CodeType)
+    )

@@ -1,0 +1,270 @@
+"""An import at call time gives the modules of the same execution, as it does in plain CPython.
+
+In each spec, a deposit of 10 is delivered twice.  So `paid_once` is violated in two steps if the
+account recognises the message, and holds if it has imported another copy of the class.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from textwrap import indent
+
+import pytest
+
+import modelcheck
+from modelcheck.testing import Drives, drive
+
+MESSAGES = """
+AMOUNT = 10
+SEEN = set()
+class Deposit: pass
+"""
+ACCOUNT = """
+import importlib, pickle, sys
+
+class Account:
+    def __init__(self):
+        self.balance = 0
+
+    def receive(self, message):
+        from .messages import AMOUNT
+{body}
+        if is_deposit:
+            self.balance += AMOUNT
+"""
+SPEC = """
+{header}
+from bank.account import Account
+from bank.messages import Deposit
+from modelcheck import Spec, action, final, invariant, require
+
+class Retry(Spec):
+    account: Account = Account()
+    copies: int = 2
+
+    @action
+    def deliver(self) -> None:
+        require(self.copies > 0)
+        self.copies -= 1
+        self.account.receive(Deposit())
+
+    @final
+    def done(self) -> bool:
+        return self.copies == 0
+
+    @invariant
+    def paid_once(self) -> bool:
+        return self.account.balance <= 10
+"""
+LATE = "from bank.messages import Deposit\ndef test(message): return isinstance(message, Deposit)"
+
+STATEMENTS = {
+    "absolute": "from bank.messages import Deposit\nis_deposit = isinstance(message, Deposit)",
+    "relative": "from . import messages\nis_deposit = isinstance(message, messages.Deposit)",
+    "dotted": "import bank.messages\nis_deposit = isinstance(message, bank.messages.Deposit)",
+    "new-submodule": "from . import late\nis_deposit = late.test(message)",
+    "new-module": "import bank_rules\nis_deposit = bank_rules.test(message)",
+    "spec": "from retry import Deposit\nis_deposit = isinstance(message, Deposit)",
+}
+LOOKUPS = {
+    "import_module": "is_deposit = type(self) is importlib.import_module(__name__).Account",
+    "import_module-new": "is_deposit = importlib.import_module('.late', 'bank').test(message)",
+    "sys.modules": "is_deposit = sys.modules[__name__].Account is type(self)",
+    "pickle": "is_deposit = type(pickle.loads(pickle.dumps(message))) is type(message)",
+}
+FORMS = STATEMENTS | LOOKUPS
+
+Project = Callable[..., Path]
+
+
+@pytest.fixture
+def project(write, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Project]:
+    """Write the package to `folder`, with `body` in its method, and return the spec's path."""
+
+    def write_project(body: str, folder: str = "src", header: str = "", late: str = LATE) -> Path:
+        write(f"{folder}/bank/__init__.py")
+        write(f"{folder}/bank/messages.py", MESSAGES)
+        write(f"{folder}/bank/account.py", ACCOUNT.format(body=indent(body, " " * 8)))
+        write(f"{folder}/bank/late.py", late)
+        write(f"{folder}/bank_rules.py", late)
+        if folder in {"src", "site-packages"}:
+            monkeypatch.syspath_prepend(tmp_path / folder)
+        return write("specs/retry.py", SPEC.format(header=header))
+
+    yield write_project
+    for name in [name for name in sys.modules if name.startswith(("bank", "retry"))]:
+        del sys.modules[name]
+
+
+def assert_paid_twice(done) -> None:
+    assert done.code == 12, done.text
+    assert done.verdicts["paid_once"] == "violated"
+
+
+@pytest.mark.thorough_except("absolute-src", "pickle-specs")
+@pytest.mark.parametrize("folder", ["src", "specs"])
+@pytest.mark.parametrize("form", FORMS)
+def test_the_search_finds_the_double_payment(mc, project: Project, form: str, folder: str) -> None:
+    assert_paid_twice(mc("check --json --cross-check off", project(FORMS[form], folder)))
+    assert not [name for name in sys.modules if name.startswith(("bank", "retry"))]
+
+
+@pytest.mark.thorough_except("new-submodule-specs")
+@pytest.mark.parametrize("folder", ["src", "specs"])
+@pytest.mark.parametrize("form", STATEMENTS)
+def test_the_cross_check_confirms_it(mc, project: Project, form: str, folder: str) -> None:
+    assert_paid_twice(mc("check --json", project(FORMS[form], folder)))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("form", ["absolute", "new-submodule"])
+def test_one_payment_holds(mc, project: Project, form: str) -> None:
+    assert mc("check -p bank.messages.AMOUNT=5", project(FORMS[form])).code == 0
+
+
+@pytest.mark.thorough
+def test_a_folder_that_the_spec_adds_to_the_path_is_searched(
+    mc, project: Project, tmp_path
+) -> None:
+    header = f"import sys; sys.path.insert(0, {str(tmp_path / 'code')!r})"
+    assert_paid_twice(mc("check --json", project(FORMS["new-module"], "code", header)))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("top", ["", "import tabnanny"])
+def test_a_module_beside_the_spec_hides_a_standard_one(mc, project: Project, write, top) -> None:
+    write("specs/tabnanny.py", LATE)
+    spec = project("import tabnanny\nis_deposit = tabnanny.test(message)", header=top)
+    assert_paid_twice(mc("check --json", spec))
+
+
+@pytest.mark.thorough
+def test_a_spec_with_a_standard_name_does_not_hide_that_module(mc, project: Project) -> None:
+    spec = project("import colorsys\nis_deposit = colorsys.ONE_THIRD < 1")
+    assert_paid_twice(mc("check --json", spec.rename(spec.with_stem("colorsys"))))
+
+
+@pytest.mark.thorough
+def test_a_component_is_that_of_the_spec(mc, project: Project) -> None:
+    body = "import retry\nfrom modelcheck.components import Lock\nis_deposit = Lock is retry.Lock"
+    spec = project(body, header="from modelcheck.components import Lock")
+    assert_paid_twice(mc("check --json", spec))
+
+
+@pytest.mark.thorough
+def test_a_late_module_that_can_run_only_once_is_kept(mc, project: Project, monkeypatch) -> None:
+    monkeypatch.setattr(sys, "metrics", {"payments"}, raising=False)
+    late = "import sys\nsys.metrics.remove('payments')\ndef test(message): return True"
+    assert_paid_twice(mc("check --json", project(FORMS["new-submodule"], late=late)))
+
+
+@pytest.mark.mostly_thorough
+@pytest.mark.parametrize("folder", ["specs", "src"])
+@pytest.mark.parametrize("module", ["bank.late", "bank.messages", "bank_rules"])
+def test_a_changed_global_is_refused(mc, project: Project, module: str, folder: str) -> None:
+    body = f"from {module} import SEEN\nis_deposit = not SEEN\nSEEN.add(1)"
+    done = mc("check --cross-check off", project(body, folder, late="SEEN = set()"))
+    assert "MC402" in done.text
+
+
+@pytest.mark.thorough_except("pickle")
+@pytest.mark.parametrize("form", ["absolute", "new-submodule", "pickle"])
+def test_two_models_and_their_host_each_keep_their_modules(project: Project, form: str) -> None:
+    spec = project(FORMS[form])
+    own = importlib.import_module("bank.late")
+    states = [
+        modelcheck.load(spec, parameters={"bank.messages.AMOUNT": amount}).initial_state
+        for amount in (3, 4)
+    ]
+    before = dict(sys.modules)
+    for _ in range(2):
+        states = [state.take("deliver") for state in states]
+    assert [state.account["balance"] for state in states] == [6, 8]
+    assert before.items() <= sys.modules.items()
+    assert sys.modules["bank"].late is own
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("form", ["absolute", "pickle"])
+def test_a_driver_and_its_spec_each_keep_their_modules(project: Project, monkeypatch, form) -> None:
+    monkeypatch.syspath_prepend(project(FORMS[form]).parent)
+    retry = importlib.import_module("retry")
+
+    class Driver(Drives[retry.Retry]):
+        def start(self) -> None:
+            self.account = retry.Account()
+
+        def deliver(self) -> None:
+            self.account.receive(retry.Deposit())
+            assert self.account.balance > 0
+
+        def state(self) -> dict[str, object]:
+            return {"account": self.account}
+
+    drive(Driver)()
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("form", ["absolute", "pickle"])
+def test_a_log_is_checked_against_the_same_modules(mc, project: Project, write, form: str) -> None:
+    spec = project(FORMS[form], "specs")
+    spec.write_text(spec.read_text() + "        \n" + GUARDED_ACTION)
+    log = write("log.jsonl", '{"event": "deliver"}\n{"event": "refund"}\n')
+    done = mc("conform", spec, log)
+    assert done.code == 0, done.text
+
+
+GUARDED_ACTION = """
+    @action
+    def refund(self) -> None:
+        require(self.account.balance == 10)
+"""
+
+
+SHARING = """
+from modelcheck import Spec, action, init, invariant
+from bank import account
+
+class Sharing(Spec):
+    a: list[int]
+    b: list[int]
+
+    @init
+    def start(self) -> None:
+        self.a, self.b = [], []
+
+    @action
+    def share(self) -> None:
+        self.b = self.a
+
+    @invariant
+    def apart(self) -> bool:
+        return not account.compare(self.a, self.b)
+"""
+
+
+@pytest.mark.mostly_thorough
+@pytest.mark.parametrize("folder", ["specs", "src"])
+@pytest.mark.parametrize(
+    ("statement", "file"),
+    [
+        ("from . import late", "bank/late.py"),
+        ("import bank.inner.late as late", "bank/inner/late/__init__.py"),
+        ("from bank.forward import late", "bank/late.py"),
+        ("late = importlib.import_module('bank.late')", "bank/late.py"),
+        ("import tabnanny as late", "tabnanny.py"),
+    ],
+)
+def test_a_late_module_may_compare_identities(
+    mc, project: Project, write, statement: str, file: str, folder: str
+) -> None:
+    spec = project("pass", folder)
+    spec.write_text(SHARING)
+    compare = f"import importlib\ndef compare(a, b):\n    {statement}\n    return late.same(a, b)"
+    write(f"{folder}/bank/account.py", compare)
+    write(f"{folder}/bank/forward.py", "from . import late")
+    write(f"{folder}/{file}", "def same(a, b): return a is b")
+    assert mc("check --json --cross-check off", spec).verdicts["apart"] == "violated"
