@@ -144,7 +144,8 @@ class PlainSpec(PlainInstance):
         """Route `oneof` to the choices of the step that runs."""
         token = current_run.set(self._chooser)
         try:
-            yield
+            with self.system.program.search_scope():
+                yield
         finally:
             current_run.reset(token)
         self._drop_indexes()

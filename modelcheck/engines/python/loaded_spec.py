@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import field
 from functools import wraps
 from operator import attrgetter
@@ -82,6 +83,7 @@ class Runtime(Protocol):
     """
 
     def method(self, name: str) -> Callable[..., Any]: ...
+    def search_scope(self) -> AbstractContextManager[None]: ...
     def bindings(self, name: str) -> list[tuple[Any, ...]] | None: ...
     def arguments(
         self, name: str, instance: object, values: Sequence[Value]
@@ -139,6 +141,10 @@ class Program:
     """Likewise for the parameters of each method, by position."""
     is_interpreted: bool = False
     """Whether the IR interpreter runs in place of the class, as it does for an accelerator."""
+
+    def search_scope(self) -> AbstractContextManager[None]:
+        """Return a context in which to take many steps.  It affects only their speed."""
+        return nullcontext() if self.runtime is None else self.runtime.search_scope()
 
     def bound_violation(self, name: str, obj: object) -> str | None:
         """Describe how the value of a field is outside its entry in `field_hints`, if it is."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Generator, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cached_property
 from typing import Final, assert_never, cast
 
@@ -79,9 +79,11 @@ class SpecModel(Model):
     def to_step(self, transition: Transition, /) -> Step:
         return self.system.to_step(transition)
 
-    def activate(self) -> AbstractContextManager[None]:
+    @contextmanager
+    def activate(self) -> Generator[None]:
         """Route `oneof`, `old` and the like to this model."""
-        return use_context(self.system.context)
+        with self.system.program.search_scope(), use_context(self.system.context):
+            yield
 
     def fresh_copy(self) -> SpecModel:
         """Return a model of the same program with empty intern tables."""
