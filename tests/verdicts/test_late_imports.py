@@ -207,21 +207,41 @@ def test_a_driver_and_its_spec_each_keep_their_modules(project: Project, monkeyp
     drive(Driver)()
 
 
-@pytest.mark.thorough
-@pytest.mark.parametrize("form", ["absolute", "pickle"])
-def test_a_log_is_checked_against_the_same_modules(mc, project: Project, write, form: str) -> None:
-    spec = project(FORMS[form], "specs")
-    spec.write_text(spec.read_text() + "        \n" + GUARDED_ACTION)
-    log = write("log.jsonl", '{"event": "deliver"}\n{"event": "refund"}\n')
-    done = mc("conform", spec, log)
-    assert done.code == 0, done.text
-
-
 GUARDED_ACTION = """
     @action
     def refund(self) -> None:
         require(self.account.balance == 10)
 """
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("folder", ["src", "specs"])
+def test_a_method_that_the_checker_calls_may_import(mc, project: Project, folder: str) -> None:
+    spec = project(FORMS["absolute"], folder)
+    equality = """
+    def __eq__(self, other):
+        from bank.account import Account
+        assert Account is type(self)
+        return isinstance(other, Account) and self.balance == other.balance
+
+    def __deepcopy__(self, memo):
+        from .account import Account
+        (copy := Account()).balance = self.balance
+        return copy
+    """
+    account = spec.parents[1] / folder / "bank" / "account.py"
+    account.write_text(account.read_text() + equality)
+    assert_paid_twice(mc("check --json", spec))
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("form", ["absolute", "pickle"])
+def test_a_log_is_checked_against_the_same_modules(mc, project: Project, write, form: str) -> None:
+    spec = project(FORMS[form], "specs")
+    spec.write_text(spec.read_text() + GUARDED_ACTION)
+    log = write("log.jsonl", '{"event": "deliver"}\n{"event": "refund"}\n')
+    done = mc("conform", spec, log)
+    assert done.code == 0, done.text
 
 
 SHARING = """
