@@ -6,7 +6,7 @@ import ast
 import operator
 from bisect import bisect_left
 from collections.abc import Callable, Generator, Mapping
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from dataclasses import field, replace
 from pathlib import Path
 from types import ModuleType
@@ -393,7 +393,6 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
     }
     name = real.stem if real.stem not in {"__main__", *namespaces} else f"{real.stem}_mapping"
     module = empty_module(name, real)
-    vars(module)[IMPORT_SCOPE] = nullcontext()  # while it is loaded
     loaded = {name: _as_module(name, namespace) for name, namespace in namespaces.items()}
     folders = real.parent, Path(str(file.namespace["__file__"])).parent
     try:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import sys
 from contextlib import AbstractContextManager, nullcontext
 from types import FunctionType
 from typing import Final
@@ -19,3 +20,8 @@ def import_scope(spec: type) -> AbstractContextManager[None]:
     namespaces = (member.__globals__ for member in members if type(member) is FunctionType)
     scopes = (namespace[IMPORT_SCOPE] for namespace in namespaces if IMPORT_SCOPE in namespace)
     return next(scopes, nullcontext())
+
+
+def scope_of_caller() -> AbstractContextManager[None]:
+    """Return the scope of the module whose code calls this."""
+    return sys._getframe(1).f_globals.get(IMPORT_SCOPE) or nullcontext()  # noqa: SLF001

@@ -170,6 +170,27 @@ def test_a_changed_global_is_refused(mc, project: Project, module: str, folder: 
     assert "MC402" in done.text
 
 
+PASSES_MODULE = """
+from .finder import find
+
+class Account:
+    balance = 0
+
+    def receive(self, message):
+        self.balance = len(find().SEEN)
+        find().SEEN.add(1)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("module", ["late", "messages"])
+def test_a_module_that_is_passed_on_is_watched(mc, project: Project, write, module: str) -> None:
+    spec = project("pass", late="SEEN = set()")
+    write("src/bank/finder.py", f"def find():\n    from . import {module}\n    return {module}")
+    write("src/bank/account.py", PASSES_MODULE)
+    assert "MC402" in mc("check --cross-check off", spec).text
+
+
 @pytest.mark.thorough_except("pickle")
 @pytest.mark.parametrize("form", ["absolute", "new-submodule", "pickle"])
 def test_two_models_and_their_host_each_keep_their_modules(project: Project, form: str) -> None:

@@ -1,7 +1,7 @@
 """An AST rewrite that gives an `import` within a function the modules of its own execution.
 
     def __eq__(self, other):            def __eq__(self, other):
-        from bank import Account            with __import_scope__:
+        from bank import Account            with scope_of_caller():
                                                 from bank import Account
 
 The Python tier runs whole steps in that scope (`loader/module_table.py`).  The rewrite is for all
@@ -14,10 +14,16 @@ from __future__ import annotations
 import ast
 from opcode import opmap
 from types import CodeType
+from typing import Final
 
-from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.loader.syntax.exception_handlers import BLOCKS
-from modelcheck.loader.syntax.traversal import located
+from modelcheck.loader.syntax.traversal import located, walk
+
+# It names no global that all user modules have: `lang.defaults.named_globals` would conclude that
+# the function uses only that variable of the imported module.
+_SCOPE: Final = (
+    "__import__('modelcheck.lang.import_scope', fromlist=['scope_of_caller']).scope_of_caller()"
+)
 
 
 def scope_inner_imports(tree: ast.Module) -> ast.Module:
@@ -33,7 +39,9 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> None:
         for index, node in enumerate(block):
             _rewrite_blocks(node, is_in_function=is_in_function)
             if is_in_function and isinstance(node, ast.Import | ast.ImportFrom):
-                scope = ast.withitem(ast.Name(IMPORT_SCOPE, ast.Load()))
+                scope = ast.withitem(ast.parse(_SCOPE, mode="eval").body)
+                for part in walk(scope.context_expr):
+                    ast.copy_location(part, node)
                 block[index] = located(ast.With([scope], [node]), node)
 
 
