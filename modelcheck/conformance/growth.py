@@ -18,6 +18,7 @@ from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.lang import Component, Ordered, Spec
+from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.lang.sequential import public_methods
 from modelcheck.lang.sorts import Sort, size_limit
 from modelcheck.loader.definition_graph import DefinitionGraph
@@ -406,6 +407,7 @@ def execute_companion(path: Path, file: LoadedFile) -> Mapping[str, object]:
                 loading.MappingFileFailed(str(error), hint, span=diagnostics[0].span)
             ) from None
         raise ConfigError(*map(_in_mapping, diagnostics)) from None
+    vars(module)[IMPORT_SCOPE] = file.executed.import_scope
     return vars(module)
 
 

@@ -407,9 +407,9 @@ def test_an_argument_that_differs_in_each_process_withdraws_no_violation(spec, c
     members = """
         seen: bool | None = None
         @action
-        def ping(self, node: str): require(node in mailroom.NODES); self.seen = True
+        def ping(self, node: str): require(node in mailroom.nodes()); self.seen = True
     """
-    done = check(spec(members, NEVER_FULL, library="import os\nNODES = [str(os.getpid())]"))
+    done = check(spec(members, NEVER_FULL, library="import os\nNODES = [str(os.getpid())]\ndef nodes(): return NODES"))
     assert (done.code, summary(done)["traces"]) == (12, 0)
     assert summary(done)["gap"] == f"`ping('{os.getpid()}')` cannot be repeated"
 
