@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import Field, dataclass, field
 from enum import Enum
 from functools import cached_property
@@ -19,6 +19,7 @@ from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
 from modelcheck.lang.defaults import find_sentinels, parts_to_copy
+from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import LazySubsets, Run, current_run
 from modelcheck.lang.lazy_choices import LAZY_GLOBALS
 from modelcheck.lang.marks import MARK, Mark, Role
@@ -130,6 +131,7 @@ class LiveModule:
         self.hooks.is_active = True
         self.bounds = DeclaredBounds(namespaces)
         self.cls: type[values.PyObject] = namespaces[0][spec.name]
+        self.import_scope = import_scope(self.cls) if spec.is_python_tier else nullcontext()
         self.is_expanded = bool(processes_of(self.cls))
         """Whether the processes are actions, since their file can be executed only once."""
         layouts = () if self.is_expanded else spec.layouts
@@ -141,7 +143,8 @@ class LiveModule:
             id(obj): obj for obj in self.constants if type(obj).__eq__ is object.__eq__
         }
         if spec.is_python_tier:
-            shared = find_sentinels(self.cls, copied)
+            with self.import_scope:
+                shared = find_sentinels(self.cls, copied)
             for name in copied:
                 for key in parts_to_copy(getattr(self.cls, name, None), shared):
                     self.sentinels.pop(key, None)
@@ -285,7 +288,10 @@ class LiveInstance:
         for name in used_up:
             object.__setattr__(self.root, name, getattr(module.cls, name))
         own = (name for name in module.spec.fields if "." not in name and name not in used_up)
-        rules.assign_defaults(self.root, (*own, *default_components(module.cls)), module.sentinels)
+        with module.import_scope:
+            rules.assign_defaults(
+                self.root, (*own, *default_components(module.cls)), module.sentinels
+            )
         self.moves: list[Move] = []
         self.fields: tuple[values.Plain, ...] = ()
         self._parts: list[tuple[values.Plain, values.PyObject]] | None = []
@@ -442,7 +448,8 @@ class LiveInstance:
             self.module.hooks.fields = vars(self.root)
         token = current_run.set(run or self)
         try:
-            return method(*arguments)
+            with self.module.import_scope:
+                return method(*arguments)
         finally:
             current_run.reset(token)
 

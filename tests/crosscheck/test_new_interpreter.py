@@ -409,7 +409,13 @@ def test_an_argument_that_differs_in_each_process_withdraws_no_violation(spec, c
         @action
         def ping(self, node: str): require(node in mailroom.nodes()); self.seen = True
     """
-    done = check(spec(members, NEVER_FULL, library="import os\nNODES = [str(os.getpid())]\ndef nodes(): return NODES"))
+    done = check(
+        spec(
+            members,
+            NEVER_FULL,
+            library="import os\nNODES = [str(os.getpid())]\ndef nodes(): return NODES",
+        )
+    )
     assert (done.code, summary(done)["traces"]) == (12, 0)
     assert summary(done)["gap"] == f"`ping('{os.getpid()}')` cannot be repeated"
 

@@ -114,7 +114,7 @@ def test_the_search_finds_the_double_payment(mc, project: Project, form: str, fo
 
 @pytest.mark.thorough_except("new-submodule-specs")
 @pytest.mark.parametrize("folder", ["src", "specs"])
-@pytest.mark.parametrize("form", STATEMENTS)
+@pytest.mark.parametrize("form", FORMS)
 def test_the_cross_check_confirms_it(mc, project: Project, form: str, folder: str) -> None:
     assert_paid_twice(mc("check --json", project(FORMS[form], folder)))
 
