@@ -45,7 +45,6 @@ from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.inner_imports import has_inner_import, scope_inner_imports
 from modelcheck.loader.syntax.parameters import LiteralValue, substitute_matching
 from modelcheck.loader.syntax.parsed_module import cached_by_source, with_processes_expanded
-from modelcheck.loader.syntax.parser import PATCHED_MODULES, with_patch_targets
 from modelcheck.source.span import SourceFile
 
 ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
@@ -131,9 +130,6 @@ def run_module(
             _import_deferred_histories(module, folder, instrumentation)
             path = sys.path or []  # The spec may have added a folder, or assigned anything.
         table.fill(imported, late, path)
-        loaded = {**imported, module.__name__: module}
-        for each in loaded.values():
-            getattr(each, "__dict__", {}).get(PATCHED_MODULES, {}).update(loaded)
         return imported
 
     late: Modules = {}
@@ -498,7 +494,7 @@ def _compile_with_overrides(
     if values:
         tree = substitute_matching(tree, source, values)
     return compile(
-        scope_inner_imports(protect_guards(with_patch_targets(rewrite(tree), source))),
+        scope_inner_imports(protect_guards(rewrite(tree))),
         source.path,
         "exec",
         dont_inherit=True,

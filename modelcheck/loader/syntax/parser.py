@@ -10,7 +10,6 @@ from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import CodeType
-from typing import Final
 
 from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.loader.syntax.exception_handlers import protect_guards
@@ -64,19 +63,6 @@ def as_written(tree: ast.Module, source: SourceFile) -> ast.Module:
     return parse(source) if any(map(is_generated, tree.body)) else tree
 
 
-PATCHED_MODULES: Final = "__patched_modules__"
-"""The global in which a module that uses `mock.patch` gets the user modules of its load."""
-
-
-def with_patch_targets(tree: ast.Module, source: SourceFile) -> ast.Module:
-    """Rewrite `tree` so that `mock.patch` finds user modules."""
-    if "mock" in source.text:  # Most files need neither the import nor the walk.
-        from modelcheck.loader.syntax.patch_targets import bind_patch_targets
-
-        bind_patch_targets(tree, PATCHED_MODULES)
-    return tree
-
-
 def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeType:
     """Compile `tree`, which was parsed from `source` and is modified; debuggers show `filename`.
 
@@ -87,7 +73,7 @@ def compile_tree(tree: ast.Module, filename: str, source: SourceFile) -> CodeTyp
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", SyntaxWarning)
             code = compile(
-                scope_inner_imports(protect_guards(with_patch_targets(tree, source))),
+                scope_inner_imports(protect_guards(tree)),
                 filename,
                 "exec",
                 dont_inherit=True,
