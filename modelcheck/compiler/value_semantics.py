@@ -7,7 +7,8 @@ that could matter (a *violation*), and the rewrites that remove such places.  Fo
 
 The stages run in this order:
 
-1. A read of a `defaultdict` becomes a write, which the alias analysis must see.
+1. A read of a `defaultdict` becomes a write, which the alias analysis must see.  A loop that
+   changes what its generator expression reads is fused with it.
 2. References become the places that they refer to, and all general checks run.
 3. If objects are still shared, a suspended process keeps their keys in place of the objects.
 4. `OrderedDict`s become lists, which requires that no alias is left.  That provides new orders, so
@@ -80,6 +81,10 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
         lowered = insert_defaults(lowered)
 
     graph = CallGraph()
+    if context.has_generator_loops:
+        from modelcheck.compiler.rewrites.loop_fusion import fuse_stale_generators
+
+        lowered = fuse_stale_generators(lowered, graph)
     resolved = _without_references(lowered, context, graph)
     if _alias_violations(resolved.violations) and _request_object_fallback(context.inference):
         module, violations = _retry_with_keyed_frames(lowered, resolved, context, graph)

@@ -550,6 +550,11 @@ class ListComprehension(Located):
 
     Native code evaluates them anyway, and leaves a step that raises to the Python engine.
     """
+    binds_operands: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether it stands for a call like `zip(xs, ys)`, whose operands CPython evaluates once.
+
+    Each clause then iterates over an operand, or over a range that depends on operands' sizes.
+    """
 
 
 @frozen(slots=True)

@@ -108,6 +108,8 @@ class For(Located):
     body: tuple[Stmt, ...]
     is_while: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Whether it stands for a `while`: it ends by a `break`, and `iterable` is only a limit."""
+    has_inline_generator: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the source has a generator expression here, not a call that is lowered to one."""
 
 
 @frozen(slots=True)

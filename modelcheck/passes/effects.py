@@ -21,6 +21,7 @@ from modelcheck.ir.traversal import (
 )
 from modelcheck.ir.type_relations import interval_join, unbounded_join
 from modelcheck.ir.types import NONE, Type
+from modelcheck.ir.writes import direct_writes, written_fields
 from modelcheck.passes.expr_properties import is_partial_operator
 from modelcheck.passes.temporal_analysis import uses_action_predicates
 from modelcheck.source.frozen import frozen
@@ -100,18 +101,16 @@ def with_epilogue(body: Iterable[Stmt], epilogue: Sequence[Stmt]) -> tuple[Stmt,
 
 def _statement_effects(statement: Stmt) -> Effects:
     match statement:
-        case st.Assign(place, value):
-            return _call_effects(value).followed_by(_write_effects(place))
+        case st.Assign(_, value):
+            return _call_effects(value).followed_by(_write_effects(statement))
         case st.Require(test):
             return Effects({}, {}, guards=True).followed_by(_call_effects(test))
         case st.Fail(why):
             return Effects({}, {}, fails=(why,))
         case st.If(_, then, otherwise):
             return block_effects(then).followed_by(block_effects(otherwise))
-        case st.For(targets, _, iterable, body):
-            inner = block_effects(body)
-            written = {**dict.fromkeys(targets, iterable.type), **inner.locals}
-            return replace(inner, locals=written, breaks=False)
+        case st.For(body=body):
+            return replace(_write_effects(statement).followed_by(block_effects(body)), breaks=False)
         case st.Break():
             return Effects({}, {}, breaks=True)
         case st.Continue():
@@ -122,9 +121,8 @@ def _statement_effects(statement: Stmt) -> Effects:
             literal = value if isinstance(value, Literal) else None
             own = Effects({}, {}, returns=value.type, return_literal=literal)
             return _call_effects(value).followed_by(own)
-        case st.CallStmt(call, place):
-            effects = _callee_effects(call.function)
-            return effects if place is None else effects.followed_by(_write_effects(place))
+        case st.CallStmt(call):
+            return _callee_effects(call.function).followed_by(_write_effects(statement))
         case _:
             assert_never(statement)
 
@@ -151,16 +149,12 @@ def _join_types(left: Type | None, right: Type | None) -> Type | None:
     return left or right if left is None or right is None else unbounded_join(left, right)
 
 
-def _write_effects(place: st.Place) -> Effects:
-    match place:
-        case st.FieldPlace(name, type_):
-            return Effects({name: type_}, {})
-        case st.LocalPlace(name, type_):
-            return Effects({}, {name: type_})
-        case st.KeyPlace(base):
-            return _write_effects(base)
-        case _:
-            assert_never(place)
+def _write_effects(statement: Stmt) -> Effects:
+    effects: dict[type, dict[str, Type]] = {st.FieldPlace: {}, st.LocalPlace: {}}
+    for write in direct_writes(statement):
+        root = st.root_place(write.place)
+        effects[type(root)][root.name] = root.type
+    return Effects(effects[st.FieldPlace], effects[st.LocalPlace])
 
 
 # --- A syntactic proof that a spec has neither a deadlock nor an evaluation error.
@@ -204,7 +198,7 @@ def _may_raise(node: Node) -> bool:
 def unobserved_actions(module: Module) -> frozenset[int]:
     """Return the indexes in `module.actions` of the unobserved actions."""
     reads = [set(read_set(action.function)) for action in module.actions]
-    writes = [set(block_effects(action.function.body).fields) for action in module.actions]
+    writes = [written_fields(action.function.body) for action in module.actions]
     has_timeouts = bool(module.timeouts())  # which observe every ordinary action
     return frozenset(
         index
@@ -247,8 +241,7 @@ def unused_ghosts(module: Module) -> tuple[str, ...]:
         return ()
     # Anything that a body reads may influence what it writes.
     write_read_sets = [
-        (set(block_effects(body.body).fields), set(read_set(body)))
-        for body in module.transition_functions()
+        (written_fields(body.body), set(read_set(body))) for body in module.transition_functions()
     ]
     ghost_names = {field.name for field in module.fields if field.ghost}
 

@@ -33,6 +33,7 @@ from modelcheck.ir.type_relations import (
     widen,
 )
 from modelcheck.ir.types import Type
+from modelcheck.ir.writes import direct_writes
 
 BoundsEnv: TypeAlias = Mapping[str, Type]
 """The bounded type of each local."""
@@ -371,12 +372,6 @@ def _range_element_bounds(start: ty.IntType, stop: ty.IntType, step: ty.IntType)
 def _propagate_bounds(body: tuple[Stmt, ...], env: dict[str, Type], memo: _Memo) -> None:
     for statement in body:
         match statement:
-            case st.Assign(st.LocalPlace(name), value) | st.CallStmt(value, st.LocalPlace(name)):
-                env[name] = interval_join(
-                    env.get(name, ty.NEVER), _RangeEvaluator(env, memo).infer(value)
-                )
-            case st.Assign(place=st.KeyPlace() as place, value=value):
-                _join_item_store(place, _RangeEvaluator(env, memo).infer(value), env, memo)
             case st.If(then=then, otherwise=otherwise):
                 _propagate_bounds(then, env, memo)
                 _propagate_bounds(otherwise, env, memo)
@@ -386,7 +381,16 @@ def _propagate_bounds(body: tuple[Stmt, ...], env: dict[str, Type], memo: _Memo)
                     env[name] = interval_join(env.get(name, ty.NEVER), type_)
                 _propagate_bounds(inner, env, memo)
             case _:
-                pass
+                for write in direct_writes(statement):
+                    _join_store(write.place, write.value, env, memo)
+
+
+def _join_store(place: st.Place, value: Expr, env: dict[str, Type], memo: _Memo) -> None:
+    if isinstance(place, st.LocalPlace):
+        bounds = _RangeEvaluator(env, memo).infer(value)
+        env[place.name] = interval_join(env.get(place.name, ty.NEVER), bounds)
+    elif isinstance(place, st.KeyPlace):
+        _join_item_store(place, _RangeEvaluator(env, memo).infer(value), env, memo)
 
 
 def _join_item_store(place: st.KeyPlace, value: Type, env: dict[str, Type], memo: _Memo) -> None:

@@ -20,6 +20,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import Node, children, direct_callees
 from modelcheck.ir.types import Type
+from modelcheck.ir.writes import written_fields
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.loader.syntax.traversal import of_type
 from modelcheck.passes.effects import block_effects
@@ -168,7 +169,7 @@ class _MutationFinder:
 
     def _writes_state(self, statement: Stmt) -> bool:
         """Return whether `statement` may write a non-ghost field."""
-        return any(name not in self._ghosts for name in block_effects((statement,)).fields)
+        return any(name not in self._ghosts for name in written_fields([statement]))
 
 
 def _root_field(place: st.Place) -> str | None:

@@ -20,7 +20,12 @@ from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.checks.dataflow import ForwardAnalysis
-from modelcheck.compiler.checks.lazy_generators import check_lazy_loop, lazy_reads, sort_key_reads
+from modelcheck.compiler.checks.lazy_generators import (
+    check_lazy_loop,
+    late_reads,
+    lazy_reads,
+    sort_key_reads,
+)
 from modelcheck.compiler.checks.loop_commutativity import distinct_loop_variables
 from modelcheck.compiler.checks.points_to import (
     EMPTY_SHAPE,
@@ -54,7 +59,6 @@ from modelcheck.compiler.lowering.core.access_paths import (
     selector_name,
     source_place,
     steps,
-    writes,
 )
 from modelcheck.compiler.lowering.core.effects import is_identity_test
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY
@@ -63,6 +67,7 @@ from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import return_in_loop
 from modelcheck.ir.types import BagType
+from modelcheck.ir.writes import writes
 from modelcheck.loader.errors import checks
 from modelcheck.loader.errors.expressions import IdentityTest
 from modelcheck.passes.effects import may_recurse
@@ -319,6 +324,10 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             diagnostic = checks.ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
+        for read in late_reads(loop, self.call_graph):  # It may have changed through an alias.
+            root = self._place_root(read.place)
+            if root in state and (stale := state[root].stale) is not None:
+                self._report_stale(root.name, stale, loop.iterable.span)
         element = PointsTo(target_shape(loop, points_to.shape), loop.span, change)
         targets = {self._local_root(name): element for name in loop.targets}
         # What an earlier iteration allocated must not alias what this one allocates there.

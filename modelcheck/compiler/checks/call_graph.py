@@ -7,8 +7,18 @@ from collections.abc import Iterable, Iterator, Sequence
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.module import Module
-from modelcheck.ir.stmt import Assign, FieldPlace, For, Function, LocalPlace, Place, root_place
+from modelcheck.ir.stmt import (
+    Assign,
+    CallStmt,
+    FieldPlace,
+    For,
+    Function,
+    LocalPlace,
+    Place,
+    root_place,
+)
 from modelcheck.ir.traversal import Node, callees_in, children, find_nodes, is_expr, walk_function
+from modelcheck.ir.writes import block_writes
 from modelcheck.source.frozen import memoised
 
 
@@ -74,9 +84,9 @@ def filling_iterables(local: str, code: Iterable[Node]) -> list[Expr]:
 
 def assigned_values(local: str, code: Iterable[Node]) -> list[Expr]:
     """Return the values that `code` assigns to a local."""
-    writes = find_nodes(Assign, *code)
+    simple = find_nodes((Assign, CallStmt), *code)
     return [
         write.value
-        for write in writes
+        for write in block_writes(simple)
         if isinstance(write.place, LocalPlace) and write.place.name == local
     ]

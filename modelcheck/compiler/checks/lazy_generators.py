@@ -2,53 +2,234 @@
 
 for x in (x for x in xs if x > self.low):          self.log.extend(
     self.low = x                                       m for m in batch if m not in self.log)
+
+A loop's generator is *stale* if an iteration writes what CPython reads for a later one.  Where it
+can, `rewrites/loop_fusion.py` replaces such a loop first.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from itertools import takewhile
+from typing import Final, NamedTuple
 
 from modelcheck.compiler.checks.call_graph import CallGraph, format_root
 from modelcheck.compiler.checks.update_patterns import key_path
-from modelcheck.compiler.lowering.core.access_paths import as_place
+from modelcheck.compiler.lowering.core.access_paths import (
+    as_place,
+    has_distinct_places,
+    key_places,
+    may_overlap,
+    places_read,
+    steps,
+)
+from modelcheck.compiler.lowering.core.builders import has_distinct_elements
+from modelcheck.compiler.lowering.core.effects import holds_objects
 from modelcheck.compiler.lowering.primitives.key_functions import KEY_VARIABLE
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.stmt import Assign, FieldPlace, For, LocalPlace, Place, root_place
+from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, Place, root_place
 from modelcheck.ir.traversal import (
     Node,
     callees_in,
     children,
+    find_nodes,
+    free_names,
     free_variables,
     generator_targets,
     is_expr,
     walk,
+    walk_with_callees,
 )
-from modelcheck.ir.types import IterableType
+from modelcheck.ir.types import INT, NEVER, IterableType
+from modelcheck.ir.writes import block_writes, callee_writes, repeating_statements, written_locals
 from modelcheck.loader.errors.checks import ChangedWhileIterated
 from modelcheck.passes.expr_properties import is_generator_expression
+from modelcheck.passes.simplify import FALSE
 from modelcheck.source.span import Span
+
+_ANY_KEY: Final = ex.Local("", INT)
+_NEW_COLLECTIONS: Final = (
+    *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.SetBinary),
+    *(ex.ListLiteral, ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
+)
+
+
+class LateRead(NamedTuple):
+    """A place that CPython reads between the iterations of a loop."""
+
+    place: Place
+    bound_steps: int = 0
+    """How many `steps` of the place it has evaluated before the loop: those may be rebound."""
+
+
+class _OwnKey(NamedTuple):
+    """A write to `xs[target]` cannot change the `xs[variable]` of a later iteration over `keys`."""
+
+    target: str
+    variable: str
+    keys: Expr
 
 
 def check_lazy_loop(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIterated]:
     """Report mutation of anything that the loop's generator reads."""
+    stale = stale_writes(loop, call_graph)
+    errors = [*check_assignments(loop, call_graph)]
+    yield from errors or (_changed(format_root(write.place), write.span, loop) for write in stale)
+
+
+def check_assignments(loop: For, call_graph: CallGraph) -> Iterator[ChangedWhileIterated]:
+    """Report plain assignments to any variable that the loop's generator mentions.
+
+    Some are harmless, but compiling those would change the engine of existing specs.
+    """
     iterable = loop.iterable
     if not is_generator_expression(iterable):
         return
     read = _variable_names(walk(iterable))
-    read.update(map(format_root, _fields_read_by_callees(iterable, call_graph)))
+    read |= {format_root(place) for place in _fields_read_by_callees(iterable, call_graph)}
     rebindable = _lists_captured_by(iterable)
     free = Counter(variable.name for variable in free_variables(iterable))
     eager = iterable.generators[0].iterable
     free -= Counter(variable.name for variable in free_variables(eager))
     for name in sorted(free.keys() & {*loop.targets} - rebindable):
         yield ChangedWhileIterated(name, loop.span.line, "rename the loop variable", span=loop.span)
-    for node in walk(*loop.body):
-        for name, span in _written_variables(node, rebindable, call_graph):
-            if name in read:
-                hint = "if the loop ends right after this change, wrap its iterable in `list(...)`"
-                yield ChangedWhileIterated(name, loop.span.line, hint, span=span)
+    plain = {id(node) for node in walk_with_callees(*loop.body) if isinstance(node, Assign)}
+    for node in find_nodes((Assign, ex.Call), *loop.body):
+        for write in [node] if isinstance(node, Assign) else callee_writes(node):
+            name = format_root(write.place)
+            rebinds = write is node and not write.in_place and not key_path(write.place)
+            if id(write) in plain and name in read and not (rebinds and name in rebindable):
+                yield _changed(name, node.span, loop)
+
+
+def stale_writes(loop: For, call_graph: CallGraph) -> Iterator[Assign]:
+    """Yield the writes that may change what the loop's generator yields afterwards."""
+    reads = late_reads(loop, call_graph)
+    if not reads:
+        return
+    body = [*repeating_statements(loop.body)]
+    # The keys of a callee's write name its own locals, whatever they are called.
+    for group, own in ((block_writes(body), _own_key(loop)), (callee_writes(*body), None)):
+        yield from (write for write in group if any(_is_seen(write, read, own) for read in reads))
+
+
+def late_reads(loop: For, call_graph: CallGraph) -> list[LateRead]:
+    """Return what CPython reads between the iterations, if the loop is over a generator."""
+    items = _without_implicit_copy(loop.iterable)
+    return [*_late_reads(items, _ANY_KEY, call_graph)] if is_generator_expression(items) else []
+
+
+def _changed(name: str, span: Span, loop: For) -> ChangedWhileIterated:
+    hint = "if the loop ends right after this change, wrap its iterable in `list(...)`"
+    return ChangedWhileIterated(name, loop.span.line, hint, span=span)
+
+
+def _late_reads(items: Expr, key: Expr, call_graph: CallGraph) -> Iterator[LateRead]:
+    """Yield what an iterator over `items` reads as it goes; `key` is its position or dict key."""
+    match items := _without_implicit_copy(items):
+        case ex.ListComprehension(_, clauses, IterableType(), binds_operands=True):
+            for clause in clauses:
+                source, index = clause.iterable, ex.Local(clause.targets[0], INT)
+                for operand in _measured(source) if isinstance(source, ex.Range) else [source]:
+                    yield from _late_reads(operand, index, call_graph)
+        case ex.ListComprehension(_, clauses, IterableType()):
+            # A generator function's arguments are leading clauses over one item, evaluated once.
+            count = len([*takewhile(_has_one_item, clauses[:-1])]) + 1
+            for clause in clauses[:count]:
+                is_keyed = isinstance(clause.iterable, ex.Keys | ex.Items)
+                key = ex.Local(clause.targets[0], INT) if is_keyed else _ANY_KEY
+                yield from _late_reads(clause.iterable, key, call_graph)
+            started = (replace(clause, iterable=FALSE) for clause in clauses[:count])
+            rest = replace(items, generators=(*started, *clauses[count:]))
+            yield from map(LateRead, _free_places(rest, call_graph))
+        case ex.Keys(operand) | ex.Items(operand):
+            yield from _late_reads(operand, key, call_graph)
+        case ex.Concat() | ex.Reversed() | ex.MapValues():  # `chain` is a `Concat`
+            for operand in filter(is_expr, children(items)):
+                yield from _late_reads(operand, _ANY_KEY, call_graph)
+        case _ if place := as_place(items):
+            yield LateRead(KeyPlace(place, key, NEVER), len(steps(place)))
+        case _ if not isinstance(items, _NEW_COLLECTIONS) or holds_objects(items.type):
+            # It may be, or hold, an object in any of the places that it mentions.
+            for place in _free_places(items, call_graph):
+                yield LateRead(place, len(steps(place)))
+        case _:
+            pass
+
+
+def _without_implicit_copy(items: Expr) -> Expr:
+    """Strip the lists that lowering has made.  A call such as `list(...)` has a span of its own."""
+    while isinstance(items, ex.Convert | ex.Slice) and items.operand.span == items.span:
+        items = items.operand
+    return items
+
+
+def _has_one_item(clause: ex.Generator) -> bool:
+    return isinstance(clause.iterable, ex.ListLiteral) and len(clause.iterable.elements) == 1
+
+
+def _measured(node: Node) -> list[Expr]:
+    """Return the operands of the outermost calls of `len`."""
+    if isinstance(node, ex.Size):
+        return [node.operand]
+    return [operand for child in children(node) for operand in _measured(child)]
+
+
+def _free_places(node: Expr, call_graph: CallGraph) -> Iterator[Place]:
+    free = free_names(node)
+    for place in places_read(node):
+        root = root_place(place)
+        if isinstance(root, FieldPlace) or root.name in free:
+            yield place
+    yield from map(root_place, _fields_read_by_callees(node, call_graph))
+
+
+def _own_key(loop: For) -> _OwnKey | None:
+    """Return the target that copies the generator's variable, if no two iterations share that."""
+    match loop.iterable:
+        case ex.ListComprehension(element, (ex.Generator((name, *_), unpack, source) as clause,)):
+            inner = generator_targets(find_nodes(ex.Generator, element, *clause.conditions))
+        case _:
+            return None
+    is_distinct = isinstance(source, ex.Range) or has_distinct_elements(source)
+    # In `enumerate(zip(xs, ys))`, the two variables have one name, and the same value.
+    is_shadowed = name in inner and not loop.iterable.binds_operands
+    if not is_distinct or is_shadowed or unpack != isinstance(source, ex.Items):
+        return None
+    for target, value in target_values(loop, element):
+        is_copy = isinstance(value, ex.Local) and value.name == name
+        if is_copy and target not in written_locals(loop.body):
+            return _OwnKey(target, name, source)
+    return None
+
+
+def target_values(loop: For, element: Expr) -> list[tuple[str, Expr]]:
+    """Return each target of a loop with its part of `element`; none if the parts are not known."""
+    match element:
+        case _ if not loop.unpack:
+            return [(loop.targets[0], element)]
+        case ex.MakeTuple(parts) | ex.MakeRecord(parts):
+            return [*zip(loop.targets, parts, strict=True)]
+        case _:
+            return []
+
+
+def _is_seen(write: Assign, read: LateRead, own: _OwnKey | None) -> bool:
+    if not write.in_place and len(steps(write.place)) <= read.bound_steps:
+        return False
+    for written, later in zip(key_places(write.place), key_places(read.place), strict=False):
+        match own, written.key, later.key:
+            case _OwnKey(target, variable, keys), ex.Local(left), ex.Local(right) if (
+                left,
+                right,
+            ) == (target, variable) and has_distinct_places(written.base.type, keys):
+                return False
+            case _:
+                pass
+    return may_overlap(write.place, read.place)
 
 
 def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
@@ -59,7 +240,7 @@ def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
     is_union = isinstance(value, ex.SetBinary) and value.op is ex.SetOp.UNION
     for generator in _consumed_generators(value):
         for part in _set_sources(generator) if is_union else [generator]:
-            yield from _places_read(part)
+            yield from places_read(part)
             yield from _fields_read_by_callees(part, call_graph)
 
 
@@ -71,7 +252,7 @@ def sort_key_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:
         ) if name == KEY_VARIABLE:
             items = generator_targets(keys.generators)
             yield from (
-                place for place in _places_read(keys.element) if format_root(place) not in items
+                place for place in places_read(keys.element) if format_root(place) not in items
             )
             yield from _fields_read_by_callees(keys.element, call_graph)
         case _:
@@ -128,19 +309,10 @@ def _set_sources(generator: ex.ListComprehension) -> Iterator[Node]:
                         yield test
 
 
-def _places_read(node: Node) -> Iterator[Place]:
-    """Yield the longest access paths in `node`."""
-    place = as_place(node) if is_expr(node) else None
-    if place is not None:
-        yield place
-    for child in children(node) if place is None else key_path(place):
-        yield from _places_read(child)
-
-
 def _fields_read_by_callees(node: Node, call_graph: CallGraph) -> Iterator[Place]:
     callees = callees_in(walk(node))
     for function in call_graph.reachable(*callees):
-        for place in (read for statement in function.body for read in _places_read(statement)):
+        for place in (read for statement in function.body for read in places_read(statement)):
             if isinstance(root_place(place), FieldPlace):
                 yield place
 
@@ -159,22 +331,3 @@ def _lists_captured_by(iterable: ex.ListComprehension) -> frozenset[str]:
 def _variable_names(nodes: Iterable[Node]) -> set[str]:
     variables = (node for node in nodes if isinstance(node, ex.FieldRead | ex.Local))
     return {f"self.{x.name}" if isinstance(x, ex.FieldRead) else x.name for x in variables}
-
-
-def _written_variables(
-    node: Node, rebindable: frozenset[str], call_graph: CallGraph
-) -> Iterator[tuple[str, Span]]:
-    """Yield the variables that a node writes, except plain rebinding of `rebindable` ones."""
-    match node:
-        case Assign(FieldPlace() | LocalPlace() as place, in_place=False) if (
-            format_root(place) in rebindable
-        ):
-            pass
-        case Assign(place):
-            yield format_root(place), node.span
-        case ex.Call(function):
-            for inner in call_graph.reachable_nodes(function):
-                if isinstance(inner, Assign) and isinstance(root_place(inner.place), FieldPlace):
-                    yield format_root(inner.place), node.span
-        case _:
-            pass

@@ -25,8 +25,9 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, children_with_binders, walk
+from modelcheck.ir.traversal import Node, children_with_binders, has_node, walk
 from modelcheck.ir.types import ListType, RecordType
+from modelcheck.ir.writes import block_writes, written_fields
 from modelcheck.loader.errors import checks
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.diagnostic import Diagnostic
@@ -219,11 +220,7 @@ def _check_early_exits(loop: st.For) -> Iterator[Diagnostic]:
     inner = [*walk(*loop.body)]
     returns = [node for node in inner if isinstance(node, st.Return)]
     values = {node.value for node in returns}
-    writes = any(
-        isinstance(node, st.CallStmt)
-        or (isinstance(node, st.Assign) and isinstance(st.root_place(node.place), st.FieldPlace))
-        for node in inner
-    )
+    writes = has_node(st.CallStmt, loop) or bool(written_fields(loop.body))
     has_one_result = len(values) == 1 and all(isinstance(value, ex.Literal) for value in values)
     # It must not matter whether a returning or a disabling iteration comes first.
     may_disable = any(isinstance(node, st.Require) for node in inner)
@@ -539,15 +536,5 @@ class _CommutativityAnalysis(ForwardAnalysis[WriteSummaries]):
 
 
 def _count_assignments(loop: st.For, name: str) -> int:
-    count = 0
-    for node in walk(*loop.body):
-        match node:
-            case st.Assign(st.LocalPlace(other)) | st.CallStmt(result=st.LocalPlace(other)) if (
-                other == name
-            ):
-                count += 1
-            case st.For(targets=targets) if name in targets:
-                count += 1
-            case _:
-                pass
-    return count
+    places = (write.place for write in block_writes(loop.body))
+    return sum(isinstance(place, st.LocalPlace) and place.name == name for place in places)

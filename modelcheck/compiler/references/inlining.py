@@ -12,7 +12,6 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from modelcheck.compiler.checks.call_graph import CallGraph
-from modelcheck.compiler.lowering.core.access_paths import writes
 from modelcheck.compiler.lowering.core.effects import (
     is_mutable_inside,
     may_mutate,
@@ -24,6 +23,7 @@ from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import expand_statements, has_node, rename, return_in_loop
+from modelcheck.ir.writes import writes
 
 Body = tuple[Stmt, ...]
 

@@ -54,6 +54,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import replace_children, walk
 from modelcheck.ir.types import NONE, ListKind, ListType
+from modelcheck.ir.writes import writes
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.simplify import FALSE
 
@@ -70,8 +71,9 @@ def _propagate(function: st.Function) -> st.Function:
     propagator = _KeyPropagator(function)
     if needs_propagation(function):
         function = propagator.run()
-    writes = access_paths.writes(function.body)
-    views = [write for write in writes if (write.place, write.value) in propagator.views]
+    views = [
+        write for write in writes(function.body) if (write.place, write.value) in propagator.views
+    ]
     function = replace(function, body=without_dead_copies(function.body, views))
     return map_body(function, lambda node: identity.resolve_identity_tests(node, propagator.names))
 
@@ -267,6 +269,6 @@ def _may_be_same(left: st.Place, right: st.Place) -> bool:
 
 def _keeps_list(fact: TemporaryList, body: Body) -> bool:
     """Return whether a loop's body leaves the list that it iterates over as it is."""
-    writes = (write for write in access_paths.writes(body) if write not in fact.refresh())
+    written = (write for write in writes(body) if write not in fact.refresh())
     is_read = st.read_variable(fact.local) in walk(*body)
-    return not is_read and not any(map(fact.may_be_changed_by, writes))
+    return not is_read and not any(map(fact.may_be_changed_by, written))

@@ -26,13 +26,14 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from typing import Final, NamedTuple, cast
 
 from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core import access_paths, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
 from modelcheck.compiler.references import must_alias, selection, variables
-from modelcheck.compiler.references.inlining import Body, inline_call
+from modelcheck.compiler.references.inlining import Body, inline_body, inline_call
 from modelcheck.compiler.references.must_alias import (
     Env,
     Reference,
@@ -52,9 +53,10 @@ from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import expand_statements, walk
+from modelcheck.ir.traversal import expand_statements, walk, walk_statements
 from modelcheck.ir.type_relations import union_members
 from modelcheck.ir.types import NONE, IntType, Type, is_mutable
+from modelcheck.ir.writes import callee_writes, direct_writes, writes
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.simplify import FALSE, TRUE
 from modelcheck.source.frozen import memoised
@@ -74,9 +76,7 @@ def _propagate(function: st.Function) -> st.Function:
 
 def needs_propagation(function: st.Function) -> bool:
     """Return whether a function assigns a field, or can tell an object from a copy."""
-    assigns_field = any(
-        isinstance(write.place, st.FieldPlace) for write in access_paths.writes(function.body)
-    )
+    assigns_field = any(isinstance(write.place, st.FieldPlace) for write in writes(function.body))
     return assigns_field or _observes_sharing(function.body)
 
 
@@ -137,9 +137,11 @@ class Propagator:
         self.duplications = 0
         self.copies: list[st.Assign] = []
         """The emitted assignments of one reference to another."""
+        # `_iterate` drops the facts that depend on the targets of a loop.
+        simple = (x for x in walk_statements(function.body) if not isinstance(x, st.For))
         counts = Counter(
             write.place.name
-            for write in access_paths.writes(function.body)
+            for write in chain.from_iterable(map(direct_writes, simple))
             if isinstance(write.place, st.LocalPlace)
         )
         self.reassigned = {name for name, count in counts.items() if count > 1}
@@ -192,6 +194,9 @@ class Propagator:
         later = following.until_return()
         if (inlined := inline_call(statement, self.names, later)) is not None:
             return inlined or _no_op(statement)
+        if isinstance(statement, st.CallStmt) and _may_displace_target(statement, env):
+            # The callee's writes become direct, so that the reference can follow its object.
+            return inline_body(statement.call, statement.result, self.names, later)
         if isinstance(statement, st.If):
             test = substitute(statement.test, env)
             if test in {TRUE, FALSE} and (statement.then or statement.otherwise):
@@ -222,9 +227,9 @@ class Propagator:
             case st.Assign():
                 return self._assign(self._substituted(statement, env), statement, env, out)
             case st.CallStmt(call, place):
-                target = place and substitute_target(place, env)
+                target = place and substitute_target(place, _after_call(call, env))
                 rewritten = replace(statement, call=substitute(call, env), result=target)
-                for write in access_paths.writes([rewritten]):
+                for write in writes([rewritten]):
                     env = invalidate(write, env, out, may_move=False)
                 out.append(rewritten)
                 return env
@@ -392,6 +397,21 @@ class Propagator:
 def _no_op(statement: Stmt) -> Body:
     """Return an expansion that `_branch` drops.  An empty one would mean "no expansion"."""
     return (st.If(TRUE, (), (), span=statement.span),)
+
+
+def _after_call(call: ex.Call, env: Env) -> Env:
+    """Return the facts that hold when a call returns, which is when its target is evaluated."""
+    for write in callee_writes(call):
+        env = invalidate(write, env, [], may_move=False)
+    return env
+
+
+def _may_displace_target(statement: st.CallStmt, env: Env) -> bool:
+    """Return whether the callee may replace an object that the target of its result refers to."""
+    place = statement.result
+    return isinstance(place, st.KeyPlace) and (
+        substitute_target(place, env) != substitute_target(place, _after_call(statement.call, env))
+    )
 
 
 def _bind_value(local: st.LocalPlace, write: st.Assign, env: Env, out: list[Stmt]) -> Env:

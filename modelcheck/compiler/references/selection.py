@@ -8,7 +8,6 @@ job = self.jobs.get(n)       ->    if n in self.jobs:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
@@ -19,7 +18,6 @@ from modelcheck.compiler.lowering.core.access_paths import (
     is_same_place,
     may_rebind,
     source_place,
-    writes,
 )
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside, may_return_alias
 from modelcheck.compiler.references.key_lists import as_key_list, places_of
@@ -28,9 +26,10 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, find_nodes, has_node, rename, walk
+from modelcheck.ir.traversal import Node, find_nodes, rename, walk
 from modelcheck.ir.type_relations import element_type, union_members
 from modelcheck.ir.types import INT, IntType, IterableType, ListType, MapType, TupleType, is_mutable
+from modelcheck.ir.writes import repeating_statements, writes
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.frozen import frozen
 
@@ -238,7 +237,7 @@ def _indexes_and_element(items: Expr, names: NameSupply) -> tuple[str, Expr, ex.
 
 def keeps_elements(keyed: KeyedLoop, body: tuple[Stmt, ...]) -> bool:
     """Return whether `body`, with its references resolved, leaves later elements in place."""
-    assigned = [*writes(_repeating_statements(body))]
+    assigned = [*writes(repeating_statements(body))]
     variables = {write.place.name for write in assigned if isinstance(write.place, st.LocalPlace)}
     variables.update(*(x.targets for x in find_nodes(st.For, *body)))
     for place in keyed.elements:
@@ -257,19 +256,6 @@ def keeps_elements(keyed: KeyedLoop, body: tuple[Stmt, ...]) -> bool:
 
 def _is_dict_entry(place: st.Place) -> bool:
     return isinstance(place, st.KeyPlace) and isinstance(place.base.type, MapType)
-
-
-def _repeating_statements(body: tuple[Stmt, ...]) -> Iterator[Stmt]:
-    """Yield the statements of a loop's body after which another iteration may start."""
-    continues = has_node(st.Continue, *body)
-    if body and isinstance(body[-1], st.Break | st.Return) and not continues:
-        return
-    for statement in body:
-        if isinstance(statement, st.If):
-            yield from _repeating_statements(statement.then)
-            yield from _repeating_statements(statement.otherwise)
-        else:
-            yield statement
 
 
 # --- Recognise an object that moves out of its container, and so has one owner afterwards.

@@ -45,6 +45,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.module import Field, Typed
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.type_relations import frame_types
+from modelcheck.ir.writes import writes
 from modelcheck.passes.expr_properties import is_total
 from modelcheck.passes.simplify import disjunction
 from modelcheck.source.span import Span
@@ -80,7 +81,7 @@ class _Instrumenter:
     def run(self) -> st.Function:
         """Return the action with its tests, or as it is if it cannot invalidate a reference."""
         body, span = self.action.body, self.action.span
-        if not any(map(self.frames.dangling_conditions, access_paths.writes(body))):
+        if not any(map(self.frames.dangling_conditions, writes(body))):
             return self.action
         start = st.Assign(self.lost, ex.SetLiteral((), self.lost_type, span=span), span=span)
         end = [] if isinstance(body[-1], st.Return) else [self._presume_none_lost()]
@@ -119,14 +120,14 @@ class _Instrumenter:
 
     def _track_writes(self, statement: st.Stmt) -> Iterator[st.Stmt]:
         """Yield a statement that has no block, with the updates of `lost` around it."""
-        writes = [*access_paths.writes([statement])]  # its own, and its callees' writes to fields
+        written = [*writes([statement])]  # its own, and its callees' writes to fields
         writes_process = any(
-            access_paths.has_same_root(write.place, self.frames.field) for write in writes
+            access_paths.has_same_root(write.place, self.frames.field) for write in written
         )
         # The keys of a write inside a callee name the callee's locals, which do not exist here.
-        is_direct = writes == [statement]
+        is_direct = written == [statement]
         conditions: list[ex.Expr] = []
-        for write in writes:
+        for write in written:
             conditions += self.frames.dangling_conditions(write, compares_keys=is_direct)
 
         if isinstance(statement, st.CallStmt) and (conditions or writes_process):
@@ -140,11 +141,11 @@ class _Instrumenter:
             holders = self.frames.instances_where(conditions, statement.span)
             yield self._update_lost(ex.SetOp.UNION, holders)
         yield statement
-        replaces_frame = is_direct and writes_process and bool(frame_types(writes[0].place.type))
+        replaces_frame = is_direct and writes_process and bool(frame_types(written[0].place.type))
         if replaces_frame:  # The references of the old frame are gone.
             # Only generated code writes a frame.  Its key is a parameter, which the write cannot
             # change, so the key can be evaluated afterwards.
-            renewed = self.frames.instance_at(writes[0].place, statement.span)
+            renewed = self.frames.instance_at(written[0].place, statement.span)
             yield self._update_lost(ex.SetOp.DIFFERENCE, renewed)
 
 

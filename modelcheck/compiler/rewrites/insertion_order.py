@@ -25,6 +25,7 @@ from modelcheck.ir.traversal import Node, has_node, is_statement_without, replac
 from modelcheck.ir.type_relations import unorderable_component
 from modelcheck.ir.types import EnumType, IterableType, ListType, MapType, StrType, TupleType
 from modelcheck.ir.values import Value, canonical_key
+from modelcheck.ir.writes import written_fields
 from modelcheck.passes.expr_properties import is_generator_expression
 
 
@@ -199,10 +200,8 @@ def order_views(function: st.Function, fields: frozenset[str]) -> st.Function:
                 return _ordered_view(node, table)
             case st.For(iterable=iterable) if not isinstance(iterable, ex.Keys):
                 # CPython reads the values lazily, so it would see what the body writes.
-                inner = [*walk(node)]
-                written = {st.root_place(x.place).name for x in inner if isinstance(x, st.Assign)}
-                calls_helper = any(isinstance(x, st.CallStmt) for x in inner)
-                stable = frozenset[str]() if calls_helper else names - written
+                calls_helper = has_node(st.CallStmt, node)
+                stable = frozenset[str]() if calls_helper else names - written_fields([node])
                 return replace_children(
                     node, lambda child: visit(child, stable if child is iterable else names)
                 )

@@ -26,9 +26,9 @@ from modelcheck.ir.traversal import (
     replace_children,
     return_values,
     walk,
-    walk_statements,
 )
 from modelcheck.ir.types import NONE, ListType, RecordType, SetType, Type, UnionType, tuple_name
+from modelcheck.ir.writes import block_writes
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.source.frozen import frozen
 
@@ -105,17 +105,9 @@ def _rewrite_block(body: tuple[Stmt, ...], facts: _Facts) -> tuple[tuple[Stmt, .
 
 def _surviving(facts: _Facts, statement: Stmt) -> _Facts:
     """Return the facts about variables that `statement` does not write."""
-    written: set[str] = set()
-    for node in walk_statements([statement]):
-        match node:
-            case st.CallStmt():
-                return frozenset()
-            case st.Assign(place):
-                written.add(st.root_place(place).name)
-            case st.For(targets):
-                written.update(targets)
-            case _:
-                pass
+    if has_node(st.CallStmt, statement):
+        return frozenset()
+    written = {st.root_place(write.place).name for write in block_writes([statement])}
     return frozenset(
         fact
         for fact in facts

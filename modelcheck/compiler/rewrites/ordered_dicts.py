@@ -21,8 +21,9 @@ from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Field, Typed
-from modelcheck.ir.traversal import map_parts, walk, walk_function
+from modelcheck.ir.traversal import map_parts, walk_function, walk_statements
 from modelcheck.ir.types import MapType, Type
+from modelcheck.ir.writes import written_fields, written_locals
 from modelcheck.passes.effects import block_effects
 from modelcheck.passes.fallible_searches import fallible_loops
 
@@ -153,18 +154,17 @@ def _sees_own_writes(loop: st.For) -> bool:
         case _:
             return False
     own_key = loop.targets[0] if loop.unpack else None
-    if own_key in block_effects(loop.body).locals:
+    if own_key in written_locals(loop.body):
         own_key = None
-    for node in walk(*loop.body):
+    for node in walk_statements(loop.body):
         match node:
             case st.Assign(st.KeyPlace(_, ex.Local(key)) as place) if (
                 key == own_key and place.base == st.root_place(place)
             ):
                 pass
-            case st.Assign() | st.CallStmt():
-                effects = block_effects([node])
-                if name in effects.fields or name in effects.locals:
-                    return True
-            case _:
+            case st.If() | st.For():
                 pass
+            case _:
+                if name in {*written_fields([node]), *written_locals([node])}:
+                    return True
     return False

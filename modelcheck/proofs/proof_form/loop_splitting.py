@@ -38,7 +38,7 @@ from modelcheck.ir.module import Action, Typed
 from modelcheck.ir.stmt import Function, Stmt
 from modelcheck.ir.traversal import free_variables, map_parts, rename, walk, walk_with_callees
 from modelcheck.ir.type_relations import string_types, unbounded_join
-from modelcheck.passes.effects import block_effects
+from modelcheck.ir.writes import written_fields, written_locals
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
@@ -169,7 +169,7 @@ class _Splitter:
 
     def _inline(self, statement: st.CallStmt, then: _Continuation) -> Block:
         function, number = statement.call.function, next(self._call_numbers)
-        own = (*(x.name for x in function.parameters), *assigned_locals(function.body))
+        own = (*(x.name for x in function.parameters), *written_locals(function.body))
         names = {name: f"{name}.{number}" for name in own}
         bindings = (
             st.Assign(st.LocalPlace(names[parameter.name], parameter.type), value, span=value.span)
@@ -292,21 +292,10 @@ def _is_unchanged_by(iterable: Expr, loop: st.For) -> bool:
     fields = {x.name for x in walk_with_callees(iterable) if isinstance(x, ex.FieldRead)}
     locals_ = {local.name for local in free_variables(iterable)}
     return (
-        fields.isdisjoint(block_effects(loop.body).fields)
-        and locals_.isdisjoint(assigned_locals([loop]))
+        fields.isdisjoint(written_fields(loop.body))
+        and locals_.isdisjoint(written_locals([loop]))
         and not may_choose(iterable)
     )
-
-
-def assigned_locals(body: Iterable[Stmt]) -> list[str]:
-    """Return the locals that statements may assign, including the targets of loops."""
-    names: list[str] = []
-    for node in walk(*body):
-        if isinstance(node, st.LocalPlace):
-            names.append(node.name)
-        elif isinstance(node, st.For):
-            names += node.targets
-    return names
 
 
 def live_locals(body: Block) -> Mapping[str, ty.Type]:

@@ -42,7 +42,8 @@ from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
 from modelcheck.ir.module import Action, Claim, Field, Typed
 from modelcheck.ir.traversal import expand_statements
-from modelcheck.proofs.proof_form.loop_splitting import Cut, assigned_locals, jump_of, live_locals
+from modelcheck.ir.writes import written_locals
+from modelcheck.proofs.proof_form.loop_splitting import Cut, jump_of, live_locals
 from modelcheck.semantics.results.proof import LoopExemption
 
 RUNNING: Final = st.FieldPlace("#running", ty.INT)
@@ -85,7 +86,7 @@ def loop_arguments(cut: Cut) -> dict[str, ex.Expr]:
     Only these may be saved.  The target of a `for` changes between two fragments, so a guard on its
     saved value would disable a real step.
     """
-    assigned = assigned_locals([cut.loop, *cut.iteration.body])
+    assigned = written_locals([cut.loop, *cut.iteration.body])
     return identifiers(local for local in cut.iteration.parameters if local.name not in assigned)
 
 

@@ -6,23 +6,18 @@ treat records like other containers.  `references/record_updates.py` eliminates 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
-from typing import Final
 
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import walk
+from modelcheck.ir.traversal import Node, children, is_expr, walk
 from modelcheck.ir.type_relations import erase_bounds, is_consistent, make_union, union_members
 from modelcheck.ir.types import Type
 from modelcheck.passes.expr_properties import strip_narrowing
-from modelcheck.source.frozen import memoised
-
-_WRITERS: Final = frozenset({st.Assign, st.CallStmt, ex.Call})
 
 
 def selector(name: str) -> ex.Literal:
@@ -148,6 +143,15 @@ def rebase(place: st.Place, old: st.Place, new: st.Place) -> st.Place | None:
     return None
 
 
+def places_read(node: Node) -> Iterator[st.Place]:
+    """Yield the longest access paths in `node`, and those in their keys."""
+    place = as_place(node) if is_expr(node) else None
+    if place is not None:
+        yield place
+    for child in children(node) if place is None else (step.key for step in key_places(place)):
+        yield from places_read(child)
+
+
 def may_overlap(left: st.Place, right: st.Place) -> bool:
     """Return whether one of the places may be, or be a part of, the other."""
     pairs = zip(steps(left)[1:], steps(right)[1:], strict=False)
@@ -211,28 +215,3 @@ def may_read_item(expr: Expr, container: st.Place | None, name: str | None) -> b
         if is_selected and not is_other_field and is_consistent(node.operand.type, container.type):
             return True
     return False
-
-
-def writes(body: Iterable[Stmt]) -> Iterator[st.Assign]:
-    """Yield the assignments of the statements, and those to fields in their callees."""
-    for node in walk(*body):
-        if type(node) not in _WRITERS:  # most nodes, and much cheaper than the `match`
-            continue
-        match node:
-            case st.Assign():
-                yield node
-            case st.CallStmt(call, place) if place is not None:
-                yield st.Assign(place, call, span=node.span)
-            case ex.Call(function):
-                yield from _field_writes(function)
-            case _:
-                pass
-
-
-@memoised
-def _field_writes(function: st.Function) -> tuple[st.Assign, ...]:
-    return tuple(
-        write
-        for write in writes(function.body)
-        if isinstance(st.root_place(write.place), st.FieldPlace)
-    )

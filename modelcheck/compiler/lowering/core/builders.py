@@ -118,6 +118,13 @@ def iterator(element: Expr, generators: Sequence[ex.Generator], span: Span) -> e
     return ex.ListComprehension(element, tuple(generators), type_, span=span)
 
 
+def operand_iterator(
+    element: Expr, generators: Sequence[ex.Generator], span: Span
+) -> ex.ListComprehension:
+    """Build the generator for a call like `zip(xs, ys)`: see `binds_operands`."""
+    return replace(iterator(element, generators, span), binds_operands=True)
+
+
 def make_tuple(items: Sequence[Expr], span: Span) -> Expr:
     """Build a tuple: a storable record if no item is mutable, else one that is only unpacked."""
     types = tuple(item.type for item in items)

@@ -53,6 +53,7 @@ from modelcheck.ir.types import (
     UnionType,
     is_mutable,
 )
+from modelcheck.ir.writes import block_writes
 from modelcheck.loader.errors.expressions import ImpureCallInExpression, IndirectMutation
 from modelcheck.passes.effects import may_recurse
 from modelcheck.passes.expr_properties import used_local_names
@@ -236,21 +237,21 @@ def _body_has_effect(function: st.Function, *, count_guards: bool) -> bool:
     """Return `may_mutate`, or with `count_guards`, `has_effect`.  A guard is a `require`."""
     mutated: set[str] = set()  # the locals whose object changes
     deeply_mutated: set[str] = set()  # the same, except lists that only gain or lose objects
+    for write in block_writes(function.body):
+        place, root = write.place, st.root_place(write.place)
+        if isinstance(root, st.FieldPlace):
+            return True
+        if write.in_place:  # `place.append(...)`
+            changed = place
+        elif isinstance(place, st.KeyPlace):  # `base[key] = ...`
+            changed = place.base
+        else:  # Rebinding a local changes no object.
+            continue
+        mutated.add(root.name)
+        if isinstance(changed, st.KeyPlace) or not holds_objects(changed.type):
+            deeply_mutated.add(root.name)
     for node in walk_statements(function.body):
         match node:
-            case st.Assign(place=place, in_place=in_place):
-                root = st.root_place(place)
-                if isinstance(root, st.FieldPlace):
-                    return True
-                if in_place:  # `place.append(...)`
-                    changed = place
-                elif isinstance(place, st.KeyPlace):  # `base[key] = ...`
-                    changed = place.base
-                else:  # Rebinding a local changes no object.
-                    continue
-                mutated.add(root.name)
-                if isinstance(changed, st.KeyPlace) or not holds_objects(changed.type):
-                    deeply_mutated.add(root.name)
             case st.Require() if count_guards:
                 return True
             # Any call that has a statement of its own counts as a possible guard.

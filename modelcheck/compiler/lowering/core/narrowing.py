@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
+from modelcheck.compiler.lowering.core.access_paths import (
+    as_place,
+    may_rebind,
+    places_read,
+    steps,
+)
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import make_union, union_members
+from modelcheck.ir.stmt import Assign, Stmt
+from modelcheck.ir.type_relations import is_assignable, make_union, union_members
 from modelcheck.ir.types import NONE, Type
+from modelcheck.ir.writes import writes
 from modelcheck.passes.expr_properties import strip_narrowing
 
 TypeMap: TypeAlias = dict[Expr, Type]
@@ -71,6 +79,24 @@ def is_narrowable(expr: Expr) -> bool:
             return is_narrowable(operand) and is_fixed
         case _:
             return False
+
+
+def undone_by(body: Sequence[Stmt], narrowed: TypeMap) -> set[Expr]:
+    """Return the references that may no longer have their narrowed types after `body`."""
+    return {
+        reference
+        for reference, type_ in narrowed.items()
+        if any(_may_undo(write, reference, type_) for write in writes(body))
+    }
+
+
+def _may_undo(write: Assign, reference: Expr, type_: Type) -> bool:
+    places = [*places_read(reference)]
+    own = as_place(reference)
+    is_whole = own is not None and len(steps(own)) == len(steps(write.place)) and not write.in_place
+    if is_whole and is_assignable(write.value.type, type_):
+        del places[0]  # It may only change a key.
+    return any(may_rebind(write, place) for place in places)
 
 
 def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:

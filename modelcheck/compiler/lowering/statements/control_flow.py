@@ -24,6 +24,7 @@ from modelcheck.ir.expr import Expr, Items, Literal, Local, MapValues, Narrow, O
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.stmt import Assign, Break, For, If, LocalPlace, Stmt
 from modelcheck.ir.types import Type
+from modelcheck.ir.writes import repeating_statements
 from modelcheck.loader.errors.typing import NotNarrowed
 from modelcheck.loader.syntax.component_arguments import is_selected, selects_claims
 from modelcheck.loader.syntax.traversal import located, of_type, walk
@@ -184,20 +185,30 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     ]
     outer_breaks, outer_overwritten = scope.breaks, scope.overwritten
     entry = save_flow_state(scope)
-    while True:  # a mutation in the body also invalidates narrowing in the next iteration
+    while True:  # a write in the body also invalidates narrowing in the next iteration
         scope.breaks, scope.overwritten = list[set[str]](), set[Expr]()
+        declared = dict(scope.locals), scope.local_names
         body, _ = dispatch.lower_block([*unpacking, *node.body], scope)
         if scope.overwritten.isdisjoint(entry.narrowed):
-            break
+            lost = narrowing.undone_by([*repeating_statements(body)], entry.narrowed)
+            if not lost:
+                break
+            # With the same temporaries, a body that has not used the narrowing keeps its digest.
+            scope.locals, scope.local_names = declared
+            scope.overwritten |= lost
         entry, before = (_without(state, scope.overwritten) for state in (entry, before))
         outer_overwritten |= scope.overwritten
         restore_flow_state(scope, entry)
     breaks, scope.breaks = scope.breaks, outer_breaks
     scope.overwritten |= outer_overwritten
-    restore_flow_state(scope, before)  # the body may run zero times
+    # The body may run zero times.
+    restore_flow_state(scope, _without(before, narrowing.undone_by(body, before.narrowed)))
     invalidate_narrowing(node, scope)
     unpack = comprehensions.is_unpacked_by_loop(node.target, nested)
-    return For(tuple(names), unpack, iterable, body, span=scope.span(node)), breaks
+    is_inline = isinstance(node.iter, ast.GeneratorExp)
+    scope.context.has_generator_loops |= is_inline
+    loop = For(tuple(names), unpack, iterable, body, span=scope.span(node))
+    return replace(loop, has_inline_generator=is_inline), breaks
 
 
 def _without(state: FlowState, references: set[Expr]) -> FlowState:
@@ -215,16 +226,20 @@ def _declare_target(name: str, type_: Type, target: ast.expr, scope: Scope) -> N
 
 
 def invalidate_narrowing(node: ast.For | ast.Try, scope: Scope) -> None:
-    """Discard narrowed types that a statement may write before it repeats or raises."""
+    """Discard the narrowed types of the locals that a statement binds, and of `guessed_writes`."""
     names = set(block_locals([node]))
-    fields, calls_helper = written_fields(node, scope)
+    fields, calls_helper = guessed_writes(node, scope)
     scope.discard_narrowing(
         lambda kind, name: name in names if kind == "local" else calls_helper or name in fields
     )
 
 
-def written_fields(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
-    """Return the fields that a statement may write, and whether it calls a helper."""
+def guessed_writes(node: ast.stmt, scope: Scope) -> tuple[set[str], bool]:
+    """Return the fields that a statement seems to write, and whether it calls a method.
+
+    This is a guess for code that has no IR yet: it misses closures, for one.  Nothing may rest on
+    it but an estimate or the loss of a fact.  It stays as released, since it shapes the digest.
+    """
     fields: set[str] = set()
     calls_helper = False
     for child in ast.walk(node):

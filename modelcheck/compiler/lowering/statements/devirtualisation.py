@@ -39,7 +39,7 @@ from modelcheck.compiler.lowering.calls.call_targets import (
     refuse_unless,
 )
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.access_paths import may_read_item, selected_field, writes
+from modelcheck.compiler.lowering.core.access_paths import may_read_item, selected_field
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.resolution.source_lookup import bound_name
@@ -47,6 +47,7 @@ from modelcheck.compiler.lowering.statements.side_effect_hoisting import hoist
 from modelcheck.ir import expr as ex
 from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, Stmt
 from modelcheck.ir.traversal import callees_in, find_nodes, walk_with_callees
+from modelcheck.ir.writes import writes
 from modelcheck.loader.syntax.traversal import (
     all_names,
     bound_names,

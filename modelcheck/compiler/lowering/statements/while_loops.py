@@ -210,7 +210,7 @@ def _distance_expr(high: ast.expr, low: ast.expr, *, is_inclusive: bool) -> ast.
 def _may_vary_in_loop(value: ast.expr, loop: ast.While, scope: Scope) -> bool:
     """Return whether an expression's value may differ between iterations."""
     names = set(block_locals([loop]))
-    fields, calls_helper = control_flow.written_fields(loop, scope)
+    fields, calls_helper = control_flow.guessed_writes(loop, scope)
     for node in ast.walk(value):
         match node:
             case ast.Name(id=name) if name in names or _is_mutated_in_loop(name, loop, scope):

@@ -16,7 +16,6 @@ from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
 from modelcheck.engines.native.codegen.lowering.context import (
     EmitScope,
     LoweringContext,
-    assigned_fields,
 )
 from modelcheck.engines.native.codegen.lowering.statements import allocate_locals, emit_body
 from modelcheck.engines.native.codegen.state_access import StateFields
@@ -24,6 +23,7 @@ from modelcheck.engines.native.codegen.step_labels import emit_label
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
+from modelcheck.ir.writes import written_fields
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.field_promotion import promote_fields
 from modelcheck.passes.guard_hoisting import (
@@ -291,7 +291,7 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
     emitter, (state, out, choices, *words) = context.emitter, context.emitter.arguments
     hits = words.pop() if unit.probes_branches else None
     frame = words[len(parameters) :]
-    fields = StateFields(emitter, unit.layout, state, *frame, assigned=assigned_fields(body))
+    fields = StateFields(emitter, unit.layout, state, *frame, assigned=written_fields(body.body))
     arguments = {
         parameter.name: binding_loops.from_argument(emitter, word, parameter.type)
         for parameter, word in zip(parameters, words, strict=False)

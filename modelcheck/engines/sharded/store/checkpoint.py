@@ -15,10 +15,15 @@ from modelcheck.host.build_id import source_digest
 from modelcheck.ir import bit_width as bit_widths
 from modelcheck.ir import types as ty
 from modelcheck.ir.digest import module_digest
+from modelcheck.ir.expr import FieldRead, Index, Local, Lookup
 from modelcheck.ir.module import Field, Module
+from modelcheck.ir.stmt import For, KeyPlace, root_place
+from modelcheck.ir.traversal import Node, walk_with_callees
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import format_value
+from modelcheck.ir.writes import repeating_statements, writes
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.semantics.interpreter.environment import Presumptions
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
@@ -240,7 +245,20 @@ class StoreIdentity:
             "symmetry": self.is_symmetric,
             "presumptions": _presumptions_to_json(self.presumptions),
             "syntax": self._syntax_digest() if self.is_speculative else None,
+            "snapshots": True,
         }
+
+    def was_miscompiled(self, stored: Mapping[str, Any]) -> bool:
+        """Return whether the release that stored this search may have run a loop wrongly.
+
+        Up to 0.5.0, native code took no snapshot of what a loop's generator reads.  The IR was
+        right, so the digest does not tell.
+        """
+        module = self.module
+        functions = (*module.transition_functions(), *module.evaluated_claims().values())
+        code = (statement for function in functions for statement in function.body)
+        loops = (node for node in walk_with_callees(*code) if isinstance(node, For))
+        return "snapshots" not in stored and any(map(_needs_snapshot, loops))
 
     def numbering(self) -> dict[str, list[str]]:
         """Return the names behind the bit positions and indexes in a checkpoint."""
@@ -282,6 +300,25 @@ class StoreIdentity:
                 return "it uses symmetry reduction", "omit `--symmetry off` to resume it"
             return "it uses no symmetry reduction", "add `--symmetry off` to resume it"
         return None
+
+
+def _needs_snapshot(loop: For) -> bool:
+    """Return whether a loop writes a variable that its generator reads in each iteration."""
+    reread: list[Node] = []
+    items = loop.iterable
+    while is_generator_expression(items):
+        first, *others = items.generators
+        reread += walk_with_callees(items.element, *first.conditions, *others)
+        items = first.iterable
+    reads = [node for node in reread if isinstance(node, FieldRead | Local)]
+    indexed = {id(node.operand) for node in reread if isinstance(node, Index | Lookup)}
+    for write in writes(repeating_statements(loop.body)):
+        # The compiler accepts a store into an indexed variable only if no later iteration sees it.
+        is_item = isinstance(write.place, KeyPlace) and not ty.is_mutable(write.place.type)
+        names = {read.name for read in reads if not (is_item and id(read) in indexed)}
+        if root_place(write.place).name in names:
+            return True
+    return False
 
 
 def _presumptions_to_json(presumptions: Presumptions) -> dict[str, Any]:

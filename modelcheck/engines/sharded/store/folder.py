@@ -201,8 +201,8 @@ class StoreFolder:
                 identity = replace(identity, module=form[0])
             if (difference := identity.difference(stored)) is not None:
                 raise errors.StoreError(errors.StoreOfOtherSearch(str(self.path), *difference))
-            if form is not None:
-                self.why_emptied = self._why_unusable(form[1])
+            if form is not None or identity.was_miscompiled(stored):
+                self.why_emptied = self._why_unusable(form and form[1])
                 return None
             if index["numbering"] != self._header["numbering"]:
                 why = f"release {index['release']} numbered its claims differently"

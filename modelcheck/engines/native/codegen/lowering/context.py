@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 from typing import TypeAlias
 
@@ -11,7 +11,6 @@ from modelcheck.engines.native.codegen.lowering.memoisation import Memoiser
 from modelcheck.engines.native.codegen.values.array_runtime import with_temporary_arrays
 from modelcheck.engines.native.codegen.values.ssa_values import ReadOnlyVariable, TypedValue
 from modelcheck.engines.native.llvm.emitter import Block, FunctionEmitter, Value
-from modelcheck.ir import stmt as st
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.expr import (
     And,
@@ -23,7 +22,7 @@ from modelcheck.ir.expr import (
     Possible,
     SetLiteral,
 )
-from modelcheck.ir.traversal import transitive_callees, walk
+from modelcheck.ir.traversal import walk
 from modelcheck.ir.type_relations import nested_types, string_types
 from modelcheck.ir.types import BoolType, IntType, Type
 from modelcheck.passes.expr_properties import used_local_names
@@ -142,28 +141,3 @@ class LoweringContext:
         if not isinstance(expr, And | Or):  # whose operands have probes
             self.emitter.probe_outcome(condition)
         return condition
-
-
-def assigned_fields(function: st.Function) -> set[str]:
-    """Return the fields that a function assigns, itself or through any helper."""
-    functions = (function, *transitive_callees([function]))
-    targets = (target for callee in functions for target in _targets(callee))
-    return {target.name for target in targets if isinstance(target, st.FieldPlace)}
-
-
-def assigned_locals(function: st.Function) -> set[str]:
-    """Return the locals that a function assigns, including its loop variables."""
-    return {target.name for target in _targets(function) if isinstance(target, st.LocalPlace)}
-
-
-def _targets(function: st.Function) -> Iterator[st.FieldPlace | st.LocalPlace]:
-    for node in walk(*function.body):
-        match node:
-            case st.Assign(place=place):
-                yield st.root_place(place)
-            case st.CallStmt(result=place) if place is not None:
-                yield st.root_place(place)
-            case st.For(targets=names, iterable=iterable):
-                yield from (st.LocalPlace(name, iterable.type) for name in names)
-            case _:
-                pass

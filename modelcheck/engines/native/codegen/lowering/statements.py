@@ -12,11 +12,12 @@ third is `return 0`, and the deeper levels of the IR are never emitted.
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from types import MappingProxyType
-from typing import Final, assert_never
+from typing import Final, assert_never, cast
 
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.bailouts import Bailout, Unsupported
@@ -24,7 +25,6 @@ from modelcheck.engines.native.codegen.lowering.collection_ops import emit_set_i
 from modelcheck.engines.native.codegen.lowering.context import (
     EmitScope,
     LoweringContext,
-    assigned_locals,
 )
 from modelcheck.engines.native.codegen.lowering.destinations import destination_types, emit_for
 from modelcheck.engines.native.codegen.lowering.loops import destructure, loop_without_early_exit
@@ -35,11 +35,13 @@ from modelcheck.engines.native.codegen.values.conversions import assign, convert
 from modelcheck.engines.native.codegen.values.ssa_values import TypedValue, zeroed_variable
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, Value
 from modelcheck.ir import stmt as st
-from modelcheck.ir.expr import Call
+from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import walk
+from modelcheck.ir.traversal import free_names, walk, walk_with_callees
 from modelcheck.ir.types import NEVER, IntType, ListType, MapType, NeverType, Type
+from modelcheck.ir.writes import written_fields, written_locals
+from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.passes.range_analysis import infer_local_bounds, infer_result_bounds
 from modelcheck.passes.single_assignments import single_assignments, slice_for_bounds
@@ -201,8 +203,32 @@ def _emit_iterations(
         emitter.continue_in(next_iteration)
 
     is_fallible = bool(fallible_loops(loop))
-    loop_without_early_exit(context, loop.iterable, scope, iteration, is_fallible=is_fallible)
+    before = _scope_before(context, loop, scope)
+    loop_without_early_exit(context, loop.iterable, before, iteration, is_fallible=is_fallible)
     emitter.continue_in(done)
+
+
+def _scope_before(context: LoweringContext, loop: st.For, scope: EmitScope) -> EmitScope:
+    """Return a scope for the iterable, in which the variables keep the values that they have now.
+
+    The code of a generator is interleaved with the body, but the IR evaluates it at once.
+    """
+    if not is_generator_expression(loop.iterable):
+        return scope
+
+    def snapshot(variables: Mapping[str, TypedValue], names: set[str]) -> dict[str, TypedValue]:
+        values = {name: variables[name].load(context.emitter) for name in sorted(names)}
+        return {
+            name: ssa_values.ReadOnlyVariable(value.type, value.parts, value.encoding)
+            for name, value in values.items()
+        }
+
+    read = {node.name for node in walk_with_callees(loop.iterable) if isinstance(node, FieldRead)}
+    fields = snapshot(scope.fields, read & written_fields([loop]))
+    locals_ = snapshot(scope.locals, free_names(loop.iterable) & {*written_locals([loop])})
+    if fields:  # The memoiser of claims knows a state by the identity of its mapping.
+        scope = replace(scope, fields=ChainMap(fields, cast("dict[str, TypedValue]", scope.fields)))
+    return replace(scope, locals=scope.locals | locals_)
 
 
 def inline_helper(context: LoweringContext, call: Call, scope: EmitScope) -> TypedValue:
@@ -266,7 +292,7 @@ def allocate_locals(
     bounds = infer_local_bounds(slice_for_bounds(function, bound_later), parameters)
     unbound: TypedValue = ssa_values.ReadOnlyVariable(NEVER, ())
     variables: dict[str, TypedValue] = dict.fromkeys(sorted(bound_later), unbound)
-    read_only = arguments.keys() - assigned_locals(function)
+    read_only = arguments.keys() - written_locals(function.body)
     for name, bound in bounds.items():
         type_ = types.get(name, bound)
         if name in read_only:

@@ -1,0 +1,100 @@
+"""Mod analysis: the places that statements may write.  No other module works that out.
+
+    self.high = self.accept(seq)      `self.high`, and the fields that `accept` writes
+    for key in self.table: ...        `key`, and what the body writes
+
+Each write is given as an `Assign`.  A nested `def` is a callee like any other.  A callee's locals
+are its own, as calls pass values: the alias analysis refuses a mutated argument that stays a call.
+
+`direct_writes` lists the statements that write nothing, and raises for one that it does not know.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import assert_never
+
+from modelcheck.ir import stmt as st
+from modelcheck.ir.stmt import Assign, Stmt
+from modelcheck.ir.traversal import Node, callees_in, has_node, walk, walk_statements
+from modelcheck.source.frozen import memoised
+
+
+def direct_writes(statement: Stmt) -> tuple[Assign, ...]:
+    """Return the writes of a statement itself, without those of its blocks and callees.
+
+    The target of a loop is given the iterable as its value and type, though it gets only a part.
+    """
+    match statement:
+        case Assign():
+            return (statement,)
+        case st.CallStmt(call, place):
+            return () if place is None else (Assign(place, call, span=statement.span),)
+        case st.For(targets, _, iterable, span=span):
+            places = (st.LocalPlace(name, iterable.type, span=span) for name in targets)
+            return tuple(Assign(place, iterable, span=span) for place in places)
+        case st.Require() | st.Fail() | st.If() | st.Break() | st.Continue() | st.Return():
+            return ()
+        case _:
+            assert_never(statement)
+
+
+def block_writes(body: Iterable[Stmt]) -> Iterator[Assign]:
+    """Yield the writes of the statements and their blocks, without those of callees."""
+    for statement in walk_statements([*body]):
+        yield from direct_writes(statement)
+
+
+def writes(body: Iterable[Stmt]) -> Iterator[Assign]:
+    """Yield all writes of the statements.  The keys in a callee's write name its own locals."""
+    for statement in walk_statements([*body]):
+        yield from direct_writes(statement)
+        yield from callee_writes(*_operands(statement))
+
+
+def callee_writes(*code: Node) -> Iterator[Assign]:
+    """Yield the writes to fields of the helpers that `code` calls, directly or not."""
+    for function in callees_in(walk(*code)):
+        yield from _field_writes(function)
+
+
+def written_fields(body: Iterable[Stmt]) -> set[str]:
+    """Return the fields that the statements may write, in whole or in part."""
+    roots = (st.root_place(write.place) for write in writes(body))
+    return {root.name for root in roots if isinstance(root, st.FieldPlace)}
+
+
+def written_locals(body: Iterable[Stmt]) -> list[str]:
+    """Return the local of each write to one or to a part of one, in order."""
+    roots = (st.root_place(write.place) for write in block_writes(body))
+    return [root.name for root in roots if isinstance(root, st.LocalPlace)]
+
+
+def repeating_statements(body: tuple[Stmt, ...]) -> Iterator[Stmt]:
+    """Yield the statements of a loop's body after which another iteration may start."""
+    continues = has_node(st.Continue, *body)
+    if body and isinstance(body[-1], st.Break | st.Return) and not continues:
+        return
+    for statement in body:
+        if isinstance(statement, st.If):
+            yield from repeating_statements(statement.then)
+            yield from repeating_statements(statement.otherwise)
+        else:
+            yield statement
+
+
+def _operands(statement: Stmt) -> tuple[Node, ...]:
+    match statement:
+        case st.If(operand) | st.For(iterable=operand):
+            return (operand,)
+        case _:
+            return (statement,)
+
+
+@memoised
+def _field_writes(function: st.Function) -> tuple[Assign, ...]:
+    return tuple(
+        write
+        for write in writes(function.body)
+        if isinstance(st.root_place(write.place), st.FieldPlace)
+    )
