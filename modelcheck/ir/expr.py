@@ -538,6 +538,13 @@ class SetComprehension(Located):
     type: ty.SetType
 
 
+class OperandUse(Enum):
+    """When a builtin iterator reads the items of its operands."""
+
+    AT_ONCE = "before it yields, as `product` does"
+    BY_INDEX = "as it goes, as `zip` does; the only clause is a range up to their `len`"
+
+
 @frozen(slots=True)
 class ListComprehension(Located):
     """A list comprehension, or a generator expression that another expression consumes."""
@@ -550,11 +557,8 @@ class ListComprehension(Located):
 
     Native code evaluates them anyway, and leaves a step that raises to the Python engine.
     """
-    binds_operands: bool = field(default=False, kw_only=True, compare=False, repr=False)
-    """Whether it stands for a call like `zip(xs, ys)`, whose operands CPython evaluates once.
-
-    Each clause then iterates over an operand, or over a range that depends on operands' sizes.
-    """
+    operands: OperandUse | None = field(default=None, kw_only=True, compare=False, repr=False)
+    """Set if it stands for a call like `zip(xs, ys)`, whose operands CPython evaluates once."""
 
 
 @frozen(slots=True)

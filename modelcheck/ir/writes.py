@@ -16,7 +16,14 @@ from typing import assert_never
 
 from modelcheck.ir import stmt as st
 from modelcheck.ir.stmt import Assign, Stmt
-from modelcheck.ir.traversal import Node, callees_in, has_node, walk, walk_statements
+from modelcheck.ir.traversal import (
+    Node,
+    callees_in,
+    has_node,
+    walk,
+    walk_statements,
+    walk_with_callees,
+)
 from modelcheck.source.frozen import memoised
 
 
@@ -56,6 +63,18 @@ def callee_writes(*code: Node) -> Iterator[Assign]:
     """Yield the writes to fields of the helpers that `code` calls, directly or not."""
     for function in callees_in(walk(*code)):
         yield from _field_writes(function)
+
+
+def object_writes(body: Iterable[Stmt]) -> Iterator[Assign]:
+    """Yield the writes that mutate an object, also those through a callee's parameter or local.
+
+    This is for lowering, where objects are still shared.
+    """
+    body = [*body]
+    for block in (body, *(callee.body for callee in callees_in(walk_with_callees(*body)))):
+        for write in block_writes(block):
+            if write.in_place or isinstance(write.place, st.KeyPlace):
+                yield write
 
 
 def written_fields(body: Iterable[Stmt]) -> set[str]:

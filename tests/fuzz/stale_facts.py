@@ -17,18 +17,20 @@ BodyGenerator: TypeAlias = Callable[[Random], str]
 _SPEC: Final = """\
 from dataclasses import dataclass
 from itertools import accumulate, chain, combinations, islice, pairwise, product, takewhile
+from typing import Annotated
+from annotated_types import MaxLen
 from modelcheck import *
 @dataclass
 class Job:
     n: int = 0
     owner: int | None = None
 class S(Spec):
-    xs: list[int] = [1, 3, 2]
-    ys: list[int] = [2, 0, 1]
+    xs: Annotated[list[int], MaxLen(3)] = [1, 3, 2]
+    ys: Annotated[list[int], MaxLen(3)] = [2, 0, 1]
     high: int = 0
     lease: int | None = 1
     job: Job = Job(1, 1)
-    jobs: list[Job] = [Job(1, 1), Job(2, 2)]
+    jobs: Annotated[list[Job], MaxLen(2)] = [Job(1, 1), Job(2, 2)]
     out: int = 0
     done: bool = False
 {helpers}
@@ -45,6 +47,7 @@ _HELPERS: Final = {
     "self.those(": (
         "def those(self, low, items):\n    for n in items:\n        if n > low:\n            yield n"
     ),
+    "self.clear(": "def clear(self, job):\n    job.owner = None",
     "self.store(": "def store(self, items):\n    items[2] = self.guarded(0)",
 }
 _WRITES: Final = (
@@ -79,12 +82,18 @@ _LOOP_WRITES: Final = {
 }
 _LOCALS: Final = {"own": "own = [1, 3, 2]", "alias": "alias = self.xs", "low": "low = 0"}
 
-_OPTIONALS: Final = ("self.lease", "self.lease", "self.job.owner", "self.jobs[k].owner")
+_OPTIONALS: Final = (
+    "self.lease",
+    "self.lease",
+    "self.job.owner",
+    "self.jobs[k].owner",
+    "held.owner",
+)
 _OPTIONAL_WRITES: Final = {
-    **dict.fromkeys(("self.lease", "self.job.owner", "self.jobs[0].owner"), "None"),
+    **dict.fromkeys(("self.lease", "self.job.owner", "self.jobs[0].owner", "held.owner"), "None"),
     **{"self.job": "Job()", "self.jobs[1]": "Job()", "self.job.n": "2", "self.high": "1"},
 }
-_LOOPS: Final = ("for _ in range(2):", "for x in self.ys:", "while self.out < 20:\n    self.out += 7")
+_LOOPS: Final = ("for _ in range(2):", "for x in self.ys:", "n = 0\nwhile n < 2:\n    n += 1")
 
 _REFERENCES: Final = ("self.job", "self.jobs[0]", "self.jobs[k]", "self.xs")
 _OWNER_WRITES: Final = {
@@ -134,13 +143,21 @@ def narrowed_loop(random: Random) -> str:
     """Return a loop under a test for `None`, whose body writes something and tests it again."""
     optional = random.choice(_OPTIONALS)
     places = {**_OPTIONAL_WRITES, optional.replace("[k]", "[0]"): random.choice(("None", "2"))}
-    root = optional.partition("[")[0].removesuffix(".owner")
-    related = {place: value for place, value in places.items() if place.startswith(root)}
+    roots = (
+        ("self.job.", "held")
+        if optional in {"self.job.owner", "held.owner"}
+        else optional.partition("[")[0]
+    )
+    related = {place: value for place, value in places.items() if place.startswith(roots)}
     definition, write, method = _write(random, random.choice((places, related, related)), "k")
+    write = write.replace(
+        "held.owner = None", random.choice(("held.owner = None", "self.clear(held)"))
+    )
     use = f"if {optional} is not None:\n    self.out += 1"
     body = "\n".join([*[use] * (random.random() < 0.8), _sometimes(random, write)])
     loop = "\n".join([random.choice(_LOOPS), _block(body), *[use] * random.randrange(2)])
-    return f"{definition}if {optional} is not None:\n{_block(loop)}{method}"
+    setup = "held = self.job\n" if "held" in loop + optional else ""
+    return f"{setup}{definition}if {optional} is not None:\n{_block(loop)}{method}"
 
 
 def replaced_owner(random: Random) -> str:

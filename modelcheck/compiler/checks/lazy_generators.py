@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import takewhile
 from typing import Final, NamedTuple
 
@@ -26,7 +27,6 @@ from modelcheck.compiler.lowering.core.access_paths import (
     steps,
 )
 from modelcheck.compiler.lowering.core.builders import has_distinct_elements
-from modelcheck.compiler.lowering.core.effects import holds_objects
 from modelcheck.compiler.lowering.primitives.key_functions import KEY_VARIABLE
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
@@ -43,7 +43,8 @@ from modelcheck.ir.traversal import (
     walk,
     walk_with_callees,
 )
-from modelcheck.ir.types import INT, NEVER, IterableType
+from modelcheck.ir.type_relations import nested_types
+from modelcheck.ir.types import INT, NEVER, IterableType, is_mutable
 from modelcheck.ir.writes import block_writes, callee_writes, repeating_statements, written_locals
 from modelcheck.loader.errors.checks import ChangedWhileIterated
 from modelcheck.passes.expr_properties import is_generator_expression
@@ -53,7 +54,7 @@ from modelcheck.source.span import Span
 _ANY_KEY: Final = ex.Local("", INT)
 _NEW_COLLECTIONS: Final = (
     *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.SetBinary),
-    *(ex.ListLiteral, ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
+    *(ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
 )
 
 
@@ -127,32 +128,39 @@ def _changed(name: str, span: Span, loop: For) -> ChangedWhileIterated:
     return ChangedWhileIterated(name, loop.span.line, hint, span=span)
 
 
-def _late_reads(items: Expr, key: Expr, call_graph: CallGraph) -> Iterator[LateRead]:
-    """Yield what an iterator over `items` reads as it goes; `key` is its position or dict key."""
+def _late_reads(
+    items: Expr, key: Expr, call_graph: CallGraph, *, reads_items: bool = False
+) -> Iterator[LateRead]:
+    """Yield what an iterator over `items` reads as it goes; `key` is its position or dict key.
+
+    With `reads_items`, a generator looks into each item.  If only the loop's body does, that is a
+    matter for the alias analysis.
+    """
+    visit = partial(_late_reads, call_graph=call_graph, reads_items=reads_items)
     match items := _without_implicit_copy(items):
-        case ex.ListComprehension(_, clauses, IterableType(), binds_operands=True):
-            for clause in clauses:
-                source, index = clause.iterable, ex.Local(clause.targets[0], INT)
-                for operand in _measured(source) if isinstance(source, ex.Range) else [source]:
-                    yield from _late_reads(operand, index, call_graph)
-        case ex.ListComprehension(_, clauses, IterableType()):
+        case ex.ListComprehension(_, (clause,), operands=ex.OperandUse.BY_INDEX):
+            for operand in _measured(clause.iterable):
+                yield from visit(operand, ex.Local(clause.targets[0], INT))
+        case ex.ListComprehension(_, clauses, IterableType(), operands=None):
             # A generator function's arguments are leading clauses over one item, evaluated once.
             count = len([*takewhile(_has_one_item, clauses[:-1])]) + 1
             for clause in clauses[:count]:
                 is_keyed = isinstance(clause.iterable, ex.Keys | ex.Items)
                 key = ex.Local(clause.targets[0], INT) if is_keyed else _ANY_KEY
-                yield from _late_reads(clause.iterable, key, call_graph)
+                yield from visit(clause.iterable, key, reads_items=True)
             started = (replace(clause, iterable=FALSE) for clause in clauses[:count])
             rest = replace(items, generators=(*started, *clauses[count:]))
             yield from map(LateRead, _free_places(rest, call_graph))
         case ex.Keys(operand) | ex.Items(operand):
-            yield from _late_reads(operand, key, call_graph)
-        case ex.Concat() | ex.Reversed() | ex.MapValues():  # `chain` is a `Concat`
+            yield from visit(operand, key)
+        case ex.Concat() | ex.Reversed() | ex.MapValues() | ex.ListLiteral():  # `Concat`: `chain`
             for operand in filter(is_expr, children(items)):
-                yield from _late_reads(operand, _ANY_KEY, call_graph)
+                yield from visit(operand, _ANY_KEY)
         case _ if place := as_place(items):
             yield LateRead(KeyPlace(place, key, NEVER), len(steps(place)))
-        case _ if not isinstance(items, _NEW_COLLECTIONS) or holds_objects(items.type):
+        case _ if not isinstance(items, _NEW_COLLECTIONS) or (
+            reads_items and any(map(is_mutable, nested_types(items.type)[1:]))
+        ):
             # It may be, or hold, an object in any of the places that it mentions.
             for place in _free_places(items, call_graph):
                 yield LateRead(place, len(steps(place)))
@@ -196,7 +204,7 @@ def _own_key(loop: For) -> _OwnKey | None:
             return None
     is_distinct = isinstance(source, ex.Range) or has_distinct_elements(source)
     # In `enumerate(zip(xs, ys))`, the two variables have one name, and the same value.
-    is_shadowed = name in inner and not loop.iterable.binds_operands
+    is_shadowed = name in inner and loop.iterable.operands is None
     if not is_distinct or is_shadowed or unpack != isinstance(source, ex.Items):
         return None
     for target, value in target_values(loop, element):

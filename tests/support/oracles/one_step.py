@@ -4,16 +4,22 @@ from __future__ import annotations
 
 from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.engines.options import Options, OptLevel
+from modelcheck.passes.normal_form import normalise
+from modelcheck.proofs.encoding.encoder import encode_system
+from modelcheck.proofs.smt.integers import UnboundedIntEncoding
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
 from support.engines import explore_native
 from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import SemanticsComparison
+from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 
 
 def compare_ir(spec: LoadedSpec) -> None:
-    """Check the interpreter and the normal form, from which all formulas are built."""
+    """Check the interpreter, the normal form and the formulas.  Only the last trust a narrowing."""
     SemanticsComparison(LazyStateSpace(spec)).compare_states(1)
+    system = encode_system(normalise(spec.module), UnboundedIntEncoding())
+    SmtComparison(system).compare_states(first_states_with_steps(spec.module, 1))
 
 
 def compare_native(spec: LoadedSpec) -> None:

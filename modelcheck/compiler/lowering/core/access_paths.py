@@ -198,6 +198,14 @@ def may_rebind(write: st.Assign, place: st.Place) -> bool:
             return extra_steps > 0
 
 
+def may_change_item(write: st.Assign, expr: Expr) -> bool:
+    """Return whether a write may change an item that `expr` reads, perhaps through an alias."""
+    place = write.place
+    if write.in_place:
+        return may_read_item(expr, place, None)
+    return isinstance(place, st.KeyPlace) and may_read_item(expr, place.base, selected_field(place))
+
+
 def may_read_item(expr: Expr, container: st.Place | None, name: str | None) -> bool:
     """Return whether `expr` may read an item, or the field `name`, of the object at `container`."""
     for node in walk(expr):

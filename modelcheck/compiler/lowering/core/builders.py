@@ -111,18 +111,16 @@ def bind(name: str, items: Expr) -> tuple[ex.Local, ex.Generator]:
     return variable, ex.Generator((name,), False, items, (), span=items.span)
 
 
-def iterator(element: Expr, generators: Sequence[ex.Generator], span: Span) -> ex.ListComprehension:
+def iterator(
+    element: Expr,
+    generators: Sequence[ex.Generator],
+    span: Span,
+    operands: ex.OperandUse | None = None,
+) -> ex.ListComprehension:
     """Build a generator expression."""
     is_ordered = all(has_defined_order(generator.iterable) for generator in generators)
     type_ = ty.IterableType(element.type, ordered=is_ordered)
-    return ex.ListComprehension(element, tuple(generators), type_, span=span)
-
-
-def operand_iterator(
-    element: Expr, generators: Sequence[ex.Generator], span: Span
-) -> ex.ListComprehension:
-    """Build the generator for a call like `zip(xs, ys)`: see `binds_operands`."""
-    return replace(iterator(element, generators, span), binds_operands=True)
+    return ex.ListComprehension(element, tuple(generators), type_, operands=operands, span=span)
 
 
 def make_tuple(items: Sequence[Expr], span: Span) -> Expr:

@@ -7,16 +7,17 @@ from typing import TypeAlias
 
 from modelcheck.compiler.lowering.core.access_paths import (
     as_place,
+    key_places,
+    may_change_item,
     may_rebind,
     places_read,
-    steps,
 )
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Assign, Stmt
 from modelcheck.ir.type_relations import is_assignable, make_union, union_members
 from modelcheck.ir.types import NONE, Type
-from modelcheck.ir.writes import writes
+from modelcheck.ir.writes import object_writes, writes
 from modelcheck.passes.expr_properties import strip_narrowing
 
 TypeMap: TypeAlias = dict[Expr, Type]
@@ -86,17 +87,20 @@ def undone_by(body: Sequence[Stmt], narrowed: TypeMap) -> set[Expr]:
     return {
         reference
         for reference, type_ in narrowed.items()
-        if any(_may_undo(write, reference, type_) for write in writes(body))
+        if any(
+            _may_undo(write, reference, type_) for write in (*writes(body), *object_writes(body))
+        )
     }
 
 
 def _may_undo(write: Assign, reference: Expr, type_: Type) -> bool:
-    places = [*places_read(reference)]
-    own = as_place(reference)
-    is_whole = own is not None and len(steps(own)) == len(steps(write.place)) and not write.in_place
-    if is_whole and is_assignable(write.value.type, type_):
-        del places[0]  # It may only change a key.
-    return any(may_rebind(write, place) for place in places)
+    own, parts = as_place(reference), [reference]
+    if own and own.type == write.place.type and is_assignable(write.value.type, type_):
+        parts = [step.key for step in key_places(own)]  # It has the type, if it is the same place.
+    places = (place for part in parts for place in places_read(part))
+    return any(may_rebind(write, place) for place in places) or any(
+        may_change_item(write, part) for part in parts
+    )
 
 
 def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:

@@ -18,7 +18,6 @@ from modelcheck.compiler.lowering.core.builders import (
     integer,
     iterator,
     make_tuple,
-    operand_iterator,
     type_with_default,
     with_value,
 )
@@ -425,7 +424,7 @@ def _sorted_items(view: ex.Items, *, descending: bool) -> Expr:
     key, generator = bind("the key", ex.Sorted(keys, descending, ty.ListType(key_type), span=span))
     pair = make_tuple((key, ex.Lookup(view.operand, key, value_type, span=span)), span)
     if isinstance(pair.type, ty.TupleType):
-        return operand_iterator(pair, [generator], span)
+        return iterator(pair, [generator], span, ex.OperandUse.AT_ONCE)
     return ex.ListComprehension(pair, (generator,), ty.ListType(pair.type), span=span)
 
 

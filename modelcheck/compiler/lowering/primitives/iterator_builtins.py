@@ -85,7 +85,9 @@ def _zip_by_index(items: tuple[Expr, ...], count: Expr, span: Span) -> Expr:
     The tuple is a storable record if no item is mutable; otherwise it can only be unpacked.
     """
     _, generator = builders.bind(_INDEX_VARIABLE, builders.indexes(count))
-    return builders.operand_iterator(builders.make_tuple(items, span), [generator], span)
+    return builders.iterator(
+        builders.make_tuple(items, span), [generator], span, ex.OperandUse.BY_INDEX
+    )
 
 
 def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:

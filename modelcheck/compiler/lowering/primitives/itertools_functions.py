@@ -96,8 +96,8 @@ def selections(
         generators.append(replace(generator, conditions=conditions))
         positions.append(position)
         chosen.append(item)
-    result = builders.operand_iterator(
-        builders.make_tuple(chosen, span), [*guards, *generators], span
+    result = builders.iterator(
+        builders.make_tuple(chosen, span), [*guards, *generators], span, ex.OperandUse.AT_ONCE
     )
     if isinstance(generators[0].iterable, ex.Domain):
         return replace(result, type=IterableType(result.element.type, ordered=False))
@@ -172,7 +172,9 @@ def _lower_product(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr
     span = scope.span(node)
     items, loops = zip(*bound, strict=True)
     generators = [*guards, *builders.eager_clauses(*factors[1:]), *loops]
-    return builders.operand_iterator(builders.make_tuple(items, span), generators, span)
+    return builders.iterator(
+        builders.make_tuple(items, span), generators, span, ex.OperandUse.AT_ONCE
+    )
 
 
 def _lower_chain(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
@@ -202,7 +204,7 @@ def _lower_pairwise(node: ast.Call, scope: Scope, _expected: Type | None) -> Exp
     index, generator = builders.bind("the place", builders.indexes(last))
     following = builders.item_at(items, builders.arith(index, "+", 1))
     pair = builders.make_tuple((builders.item_at(items, index), following), span)
-    return builders.operand_iterator(pair, [generator], span)
+    return builders.iterator(pair, [generator], span, ex.OperandUse.BY_INDEX)
 
 
 def _lower_accumulate(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
@@ -219,7 +221,7 @@ def _lower_accumulate(node: ast.Call, scope: Scope, _expected: Type | None) -> E
     total: Expr = ex.Sum(prefix, span=span)
     if is_extremum:
         total = ex.MinMax(extremum, prefix, None, INT, span=span)
-    return builders.operand_iterator(total, [generator], span)
+    return builders.iterator(total, [generator], span, ex.OperandUse.BY_INDEX)
 
 
 def _lower_islice(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:

@@ -39,15 +39,17 @@ from modelcheck.compiler.lowering.calls.call_targets import (
     refuse_unless,
 )
 from modelcheck.compiler.lowering.core import dispatch
-from modelcheck.compiler.lowering.core.access_paths import may_read_item, selected_field
+from modelcheck.compiler.lowering.core.access_paths import (
+    may_change_item,
+)
 from modelcheck.compiler.lowering.core.context import Block, LoweringError
 from modelcheck.compiler.lowering.core.scope import Scope
 from modelcheck.compiler.lowering.resolution.source_lookup import bound_name
 from modelcheck.compiler.lowering.statements.side_effect_hoisting import hoist
 from modelcheck.ir import expr as ex
-from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, Stmt
-from modelcheck.ir.traversal import callees_in, find_nodes, walk_with_callees
-from modelcheck.ir.writes import writes
+from modelcheck.ir.stmt import Assign, FieldPlace, For, Stmt
+from modelcheck.ir.traversal import find_nodes
+from modelcheck.ir.writes import object_writes, writes
 from modelcheck.loader.syntax.traversal import (
     all_names,
     bound_names,
@@ -185,10 +187,7 @@ def _lower_with_stable_receivers(
     # A comprehension with an effect has become a loop.  The statement's own stores follow the last
     # call, unless that is in a target.
     earlier = body if _has_call_among_targets(copied_nodes) else (*find_nodes(For, *body),)
-    # `writes` alone would miss what a callee writes through its parameters.
-    callee_bodies = (callee.body for callee in callees_in(walk_with_callees(*earlier)))
-    statements = sum(callee_bodies, earlier)
-    for write, receiver in product(writes(statements), values):
+    for write, receiver in product([*writes(earlier), *object_writes(earlier)], values):
         refuse_unless(is_trivial(receiver))  # Anything but a path may depend on any write.
         refuse_unless(not _may_replace(write, receiver))
     return body, falls_through
@@ -196,10 +195,6 @@ def _lower_with_stable_receivers(
 
 def _may_replace(write: Assign, path: ex.Expr) -> bool:
     """Return whether a path such as `self.node.role` may lead to another object after `write`."""
-    place = write.place
-    if write.in_place:
-        return may_read_item(path, place, None)
-    if isinstance(place, KeyPlace):
-        return may_read_item(path, place.base, selected_field(place))
     fields = {read.name for read in find_nodes(ex.FieldRead, path)}
-    return isinstance(place, FieldPlace) and place.name in fields
+    rebinds = isinstance(write.place, FieldPlace) and write.place.name in fields
+    return may_change_item(write, path) or (rebinds and not write.in_place)
