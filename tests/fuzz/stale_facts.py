@@ -45,7 +45,8 @@ _HELPERS: Final = {
     "self.guarded(": "def guarded(self, value):\n    require(self.done)\n    return value",
     "self.above(": "def above(self, n):\n    return n > self.high",
     "self.those(": (
-        "def those(self, low, items):\n    for n in items:\n        if n > low:\n            yield n"
+        "def those(self, low, items):\n    for n in items:\n        if n > low:\n"
+        "            yield n"
     ),
     "self.clear(": "def clear(self, job):\n    job.owner = None",
     "self.store(": "def store(self, items):\n    items[2] = self.guarded(0)",
@@ -91,14 +92,19 @@ _OPTIONALS: Final = (
 )
 _OPTIONAL_WRITES: Final = {
     **dict.fromkeys(("self.lease", "self.job.owner", "self.jobs[0].owner", "held.owner"), "None"),
-    **{"self.job": "Job()", "self.jobs[1]": "Job()", "self.job.n": "2", "self.high": "1"},
+    "self.job": "Job()",
+    "self.jobs[1]": "Job()",
+    "self.job.n": "2",
+    "self.high": "1",
 }
 _LOOPS: Final = ("for _ in range(2):", "for x in self.ys:", "n = 0\nwhile n < 2:\n    n += 1")
 
 _REFERENCES: Final = ("self.job", "self.jobs[0]", "self.jobs[k]", "self.xs")
 _OWNER_WRITES: Final = {
     **dict.fromkeys(("self.job", "self.jobs[0]", "self.jobs[1]"), "Job()"),
-    **{"self.jobs": "[Job(), Job()]", "self.xs": "[0, 0]", "self.job.owner": "2"},
+    "self.jobs": "[Job(), Job()]",
+    "self.xs": "[0, 0]",
+    "self.job.owner": "2",
 }
 
 
@@ -131,7 +137,7 @@ def lazy_loop(random: Random) -> str:
     }
     definition, write, method = _write(random, places or {"self.high": "1"}, "x")
     if random.random() < 0.1:
-        write = random.choice(("for low in range(x % 4 + 1):\n    pass", "self.store(own)"))
+        write = random.choice(("for low in [x % 4]:\n    pass", "self.store(own)"))
     first = "" if target == "x" else " + i"
     body = f"self.out = 3 * self.out + x{first}\n{_sometimes(random, write)}"
     loop = f"{definition}for {target} in {iterable}:\n{_block(body)}"

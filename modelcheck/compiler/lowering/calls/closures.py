@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator, Mapping
 from copy import copy, deepcopy
+from dataclasses import replace
 from types import BuiltinFunctionType, FunctionType
 from typing import Final, cast
 
@@ -28,6 +29,8 @@ from modelcheck.compiler.lowering.resolution.source_lookup import (
     with_plain_parameters,
 )
 from modelcheck.ir.expr import Call, Expr
+from modelcheck.ir.stmt import CallStmt, LocalPlace
+from modelcheck.ir.traversal import rewrite_with_types
 from modelcheck.ir.types import NONE
 from modelcheck.loader.errors.checks import FOLDED_ITEMS
 from modelcheck.loader.errors.expressions import NestedDefinition
@@ -128,10 +131,20 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: scope
     callee = recursion.Callee(key, lifted, result, callee_scope, span)
     function = recursion.specialise(callee, is_cached=False)
     shares_objects = any(is_mutable_inside(argument.type) for argument in arguments)
-    if (may_mutate(function) and shares_objects) or scope.init_arguments:
+    is_suspect = shares_objects and may_mutate(function)
+    if (
+        is_suspect and may_mutate(rewrite_with_types(function, _without_store))
+    ) or scope.init_arguments:
         raise unsupported
     functions.check_result_is_known(function)
     return Call(function, arguments, scope.reads_pre_state, function.result or NONE, span=span)
+
+
+def _without_store(node: object) -> object:
+    """Drop the store of a call's result, which alone does not keep a closure from compiling."""
+    if isinstance(node, CallStmt) and not isinstance(node.result, LocalPlace):
+        return replace(node, result=None)
+    return node
 
 
 def _in_parameter_order(call: ast.Call, signature: ast.arguments) -> list[ast.expr] | None:
