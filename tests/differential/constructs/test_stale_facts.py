@@ -8,7 +8,7 @@ from typing import Final
 import pytest
 from fuzz.stale_facts import GENERATORS, spec_source
 from support.fixtures import Write
-from support.fuzzing import fuzz_spec_count
+from support.fuzzing import IS_FUZZING, fuzz_spec_count
 from support.oracles.one_step import compare_ir, compare_native
 
 from modelcheck.compiler.pipeline import LoadedSpec, lower
@@ -41,8 +41,8 @@ COMPILED: Final = {
     "rebound local": (
         "own = [1, 2, 3]\nfor a, b in pairwise(own):\n    self.out += a * b\n    own = [0, 0, 0]"
     ),
-    "replaced owner": f"held = self.job\nheld.n = self.swap(){SWAP}",
-    "replaced key": f"held = self.job\nself.xs[held.n] = self.swap(){SWAP}",
+    "replaced owner": f"held = self.job\nheld.owner = 2\nheld.n = self.swap(){SWAP}",
+    "replaced key": f"held = self.job\nheld.n = 2\nself.xs[held.n] = self.swap(){SWAP}",
     "closure": "def release():\n    self.lease = None\n" + RETEST.format("self.lease", "release()"),
     "test before a store": RETEST.format("self.job.owner", "self.job.owner = None"),
     "argument": "held = self.job\n" + RETEST.format("held.owner", "self.clear(held)"),
@@ -97,8 +97,10 @@ HARMLESS: Final = {
         "2462502d3730",
     ),
     "unused narrowing": (
-        "def release():\n    self.lease = None\nself.lease = 1\nfor x in self.xs:\n"
-        "    self.high, self.out = self.out, x\n    release()",
+        (
+            "def release():\n    self.lease = None\nself.lease = 1\nfor x in self.xs:\n"
+            "    self.high, self.out = self.out, x\n    release()"
+        ),
         "cbeef5aaea0e",
     ),
     "closure's result": (
@@ -145,5 +147,6 @@ def test_generated_actions_follow_cpython_or_are_not_compiled(kind, write):
         compiled += 1
         print(body, end="\n\n")  # noqa: T201  # shown on a failure
         compare_ir(spec)
-        compare_native(spec)
+        if kind == "lazy_loop" or IS_FUZZING:  # The others are faults of the IR.
+            compare_native(spec)
     assert compiled >= count // 2
