@@ -82,7 +82,7 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
 
     graph = CallGraph()
     if context.has_generator_loops:
-        from modelcheck.compiler.rewrites.loop_fusion import fuse_stale_generators
+        from modelcheck.compiler.loop_fusion import fuse_stale_generators
 
         lowered = fuse_stale_generators(lowered, graph)
     resolved = _without_references(lowered, context, graph)

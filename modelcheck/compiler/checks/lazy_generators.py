@@ -4,7 +4,7 @@ for x in (x for x in xs if x > self.low):          self.log.extend(
     self.low = x                                       m for m in batch if m not in self.log)
 
 A loop's generator is *stale* if an iteration writes what CPython reads for a later one.  Where it
-can, `rewrites/loop_fusion.py` replaces such a loop first.
+can, `compiler/loop_fusion.py` replaces such a loop first.
 """
 
 from __future__ import annotations

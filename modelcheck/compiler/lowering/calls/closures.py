@@ -131,10 +131,9 @@ def lower_closure_call(definition: ast.FunctionDef, node: ast.Call, scope: scope
     callee = recursion.Callee(key, lifted, result, callee_scope, span)
     function = recursion.specialise(callee, is_cached=False)
     shares_objects = any(is_mutable_inside(argument.type) for argument in arguments)
-    is_suspect = shares_objects and may_mutate(function)
-    if (
-        is_suspect and may_mutate(rewrite_with_types(function, _without_store))
-    ) or scope.init_arguments:
+    mutates = shares_objects and may_mutate(function)
+    mutates = mutates and may_mutate(rewrite_with_types(function, _without_store))
+    if mutates or scope.init_arguments:
         raise unsupported
     functions.check_result_is_known(function)
     return Call(function, arguments, scope.reads_pre_state, function.result or NONE, span=span)

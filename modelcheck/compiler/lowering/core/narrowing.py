@@ -98,9 +98,8 @@ def _may_undo(write: Assign, reference: Expr, type_: Type) -> bool:
     if own and own.type == write.place.type and is_assignable(write.value.type, type_):
         parts = [step.key for step in key_places(own)]  # It has the type, if it is the same place.
     places = (place for part in parts for place in places_read(part))
-    return any(may_rebind(write, place) for place in places) or any(
-        may_change_item(write, part) for part in parts
-    )
+    is_rebound = any(may_rebind(write, place) for place in places)
+    return is_rebound or any(may_change_item(write, part) for part in parts)
 
 
 def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:

@@ -15,10 +15,10 @@ from modelcheck.host.build_id import source_digest
 from modelcheck.ir import bit_width as bit_widths
 from modelcheck.ir import types as ty
 from modelcheck.ir.digest import module_digest
-from modelcheck.ir.expr import FieldRead, Index, Local, Lookup
+from modelcheck.ir.expr import FieldRead, Index, Local
 from modelcheck.ir.module import Field, Module
 from modelcheck.ir.stmt import For, KeyPlace, root_place
-from modelcheck.ir.traversal import Node, walk_with_callees
+from modelcheck.ir.traversal import children, walk_with_callees
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import format_value
 from modelcheck.ir.writes import repeating_statements, writes
@@ -255,7 +255,8 @@ class StoreIdentity:
         right, so the digest does not tell.
         """
         module = self.module
-        functions = (*module.transition_functions(), *module.evaluated_claims().values())
+        temporal = (body for claim in module.temporal for body in claim.bodies)
+        functions = (*module.transition_functions(), *module.evaluated_claims().values(), *temporal)
         code = (statement for function in functions for statement in function.body)
         loops = (node for node in walk_with_callees(*code) if isinstance(node, For))
         return "snapshots" not in stored and any(map(_needs_snapshot, loops))
@@ -303,18 +304,19 @@ class StoreIdentity:
 
 
 def _needs_snapshot(loop: For) -> bool:
-    """Return whether a loop writes a variable that its generator reads in each iteration."""
-    reread: list[Node] = []
+    """Return whether a loop writes a variable in an operand of a call like `zip(xs, ys)`."""
+    reads: list[FieldRead | Local] = []
+    indexed: set[int] = set()
     items = loop.iterable
     while is_generator_expression(items):
-        first, *others = items.generators
-        reread += walk_with_callees(items.element, *first.conditions, *others)
-        items = first.iterable
-    reads = [node for node in reread if isinstance(node, FieldRead | Local)]
-    indexed = {id(node.operand) for node in reread if isinstance(node, Index | Lookup)}
+        if items.operands is not None:
+            code = walk_with_callees(items.element, *items.generators[1:])
+            reads += (node for node in code if isinstance(node, FieldRead | Local))
+            indexed |= {id(x.operand) for x in children(items.element) if isinstance(x, Index)}
+        items = items.generators[0].iterable
     for write in writes(repeating_statements(loop.body)):
-        # The compiler accepts a store into an indexed variable only if no later iteration sees it.
-        is_item = isinstance(write.place, KeyPlace) and not ty.is_mutable(write.place.type)
+        # A store into the operand itself compiles only if no later iteration sees it.
+        is_item = isinstance(write.place, KeyPlace)
         names = {read.name for read in reads if not (is_item and id(read) in indexed)}
         if root_place(write.place).name in names:
             return True
