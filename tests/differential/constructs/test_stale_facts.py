@@ -137,7 +137,7 @@ def test_a_harmless_write_keeps_its_released_digest(name, write):
 
 @pytest.mark.parametrize("kind", GENERATORS)
 def test_generated_actions_follow_cpython_or_are_not_compiled(kind, write):
-    count, compiled = fuzz_spec_count(15), 0
+    count, compiled = fuzz_spec_count(20), 0
     for seed in range(count):
         body = GENERATORS[kind](Random(seed))  # noqa: S311  # test data
         try:
