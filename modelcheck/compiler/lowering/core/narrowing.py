@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
+from modelcheck.compiler.lowering.core.access_paths import (
+    as_place,
+    key_places,
+    may_change_item,
+    may_rebind,
+    places_read,
+)
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import make_union, union_members
+from modelcheck.ir.stmt import Assign, Stmt
+from modelcheck.ir.type_relations import is_assignable, make_union, union_members
 from modelcheck.ir.types import NONE, Type
+from modelcheck.ir.writes import object_writes, writes
 from modelcheck.passes.expr_properties import strip_narrowing
 
 TypeMap: TypeAlias = dict[Expr, Type]
@@ -71,6 +80,26 @@ def is_narrowable(expr: Expr) -> bool:
             return is_narrowable(operand) and is_fixed
         case _:
             return False
+
+
+def undone_by(body: Sequence[Stmt], narrowed: TypeMap) -> set[Expr]:
+    """Return the references that may no longer have their narrowed types after `body`."""
+    return {
+        reference
+        for reference, type_ in narrowed.items()
+        if any(
+            _may_undo(write, reference, type_) for write in (*writes(body), *object_writes(body))
+        )
+    }
+
+
+def _may_undo(write: Assign, reference: Expr, type_: Type) -> bool:
+    own, parts = as_place(reference), [reference]
+    if own and own.type == write.place.type and is_assignable(write.value.type, type_):
+        parts = [step.key for step in key_places(own)]  # It has the type, if it is the same place.
+    places = (place for part in parts for place in places_read(part))
+    is_rebound = any(may_rebind(write, place) for place in places)
+    return is_rebound or any(may_change_item(write, part) for part in parts)
 
 
 def referenced_variables(place: Expr) -> frozenset[tuple[str, str]]:
