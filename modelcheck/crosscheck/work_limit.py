@@ -54,10 +54,14 @@ class WorkMeter:
 
         return replace(file, execute=execute)
 
-    def _count(self, iterable: Iterable[object]) -> Iterable[object]:
-        self.work += len(iterable) if isinstance(iterable, Sized) else 4
+    def charge(self, work: int) -> None:
+        """Count work of the current call.  Raises: `Undecidable` beyond its allowance."""
+        self.work += work
         if self.work > self._max_work:
             raise Undecidable
+
+    def _count(self, iterable: Iterable[object]) -> Iterable[object]:
+        self.charge(len(iterable) if isinstance(iterable, Sized) else 4)
         return iterable
 
 

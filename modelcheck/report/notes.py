@@ -374,6 +374,7 @@ def _counts_json(counts: Statistics | None) -> Json:
 
 # --- Format the cross-check against CPython, for the text and JSON reports.
 
+_CONSTRUCTED = "a constructed state, which may be unreachable"
 _REPORT_IT = "unless the spec is not deterministic, this is a bug in modelcheck: please report it"
 
 
@@ -397,7 +398,9 @@ def cross_check_rows(
             yield "", "only a sample: `all` needs a complete search; fix the failure first"
         if check.uncompared_fields:
             yield "", f"fields not compared: {', '.join(check.uncompared_fields)}"
-        if (branches := check.branches) is not None:
+        if (branches := check.branches) is not None and check.probes is not None:
+            yield "", _probes_text(branches, check.probes)
+        elif branches is not None:
             is_partial = branches.compared < branches.taken and check.tour is None
             advice = " (raise --cross-check)" if is_partial else ""
             taken = "1 branch" if branches.taken == 1 else f"{branches.taken:,} branches"
@@ -412,6 +415,12 @@ def cross_check_rows(
             yield "", "processes ran as actions, not as generators: their file runs only once"
 
 
+def _probes_text(branches: BranchCount, probes: int) -> str:
+    total = "1 branch" if branches.taken == 1 else f"{branches.taken:,} branches"
+    how = f", with {count_text(probes, 'step')} from constructed states" if probes else ""
+    return f"compared {branches.compared:,} of {total}{how}"
+
+
 def _tour_text(tour: Tour) -> str:
     if tour.is_complete:
         count = count_text(tour.taken, "transition")
@@ -422,7 +431,10 @@ def _tour_text(tour: Tour) -> str:
 
 def _disagreement_rows(found: Disagreement) -> Iterator[tuple[str, str]]:
     yield "differs", escape_controls(_summary(found))
-    for label, lines in (("after", found.steps), ("in state", found.state)):
+    rows = ("after", found.steps), ("in state", found.state)
+    if found.is_constructed:
+        rows = ("from", (f"{_CONSTRUCTED}:", *found.state)), ("after", found.steps)
+    for label, lines in rows:
         for number, line in enumerate(lines):
             yield "" if number else label, escape_controls(line)
     yield "checker", escape_controls(found.checker)
@@ -454,6 +466,8 @@ def cross_check_note(check: CrossCheck) -> str | None:
     if (found := check.disagreement) is None:
         return None
     where = f"after {', '.join(found.steps)}" if found.steps else "in a stored state"
+    if found.is_constructed:
+        where = f"from {_CONSTRUCTED} ({', '.join(found.state)}), {where}"
     sides = f"checker: {found.checker}; CPython: {found.python}"
     return escape_controls(f"{where}, {_summary(found)}; {sides}")
 
@@ -494,6 +508,7 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             "line": found.span.line,
             "steps": [*found.steps],
             "state": [*found.state],
+            **({"constructed": True} if found.is_constructed else {}),
         }
     return {
         "cross_check": {
@@ -504,6 +519,7 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             "disagreement": disagreement,
             **({"looked_up": check.looked_up} if check.looked_up else {}),
             **({"branches": _branches_json(check.branches)} if check.branches else {}),
+            **({"probes": check.probes} if check.probes is not None else {}),
             **({"transitions": _tour_json(check.tour)} if check.tour else {}),
             **({"liveness": [*check.liveness]} if check.liveness else {}),
             **({"uncompared": [*check.uncompared_fields]} if check.uncompared_fields else {}),

@@ -20,6 +20,9 @@ spec has no timeouts or constraints.  Agreement is only evidence: the walks are 
 budget that is counted in work and not in seconds.
 
 A liveness proof also assumes that an encoded step is real.  `run_to_rest` tests this converse.
+
+The walks stay near the initial state.  If they agree with a proof, `BranchProbes` compares the
+branches that they did not take, from constructed states.
 """
 
 from __future__ import annotations
@@ -40,7 +43,6 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
-from modelcheck.ir.values import format_value
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
@@ -56,10 +58,11 @@ from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
 from modelcheck.proofs.proof_form.pipeline import proof_form
 from modelcheck.proofs.proof_form.replay import OriginalSteps
 from modelcheck.proofs.prove.explicit import counterexamples
+from modelcheck.proofs.prove.explicit.branch_probes import BranchProbes, WalkedStep
 from modelcheck.proofs.prove.explicit.live_walk import LiveWalk, format_claim
 from modelcheck.proofs.prove.preparation.relational_form import list_form
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
-from modelcheck.proofs.smt.terms import Term, conj
+from modelcheck.proofs.smt.terms import Formula, Term, conj
 from modelcheck.runner.cross_check import cross_check, silenced
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.results.proof import ClaimProof
@@ -92,6 +95,7 @@ _STEPS_PER_ELEMENT: Final = 5
 """A walk in a large model lets every element take this many steps, on average."""
 _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
+_MAX_PROBED_INTEGER: Final = 1000
 _SIZING_EFFORT: Final = 2_000_000
 """z3's budget for a query about sizes.  Only nonlinear assumptions can need so much."""
 
@@ -105,6 +109,14 @@ class _Model(NamedTuple):
     is_large: bool = False
     parameters: Binding = ()
     """The values with which a user loads it."""
+
+
+class _WalkedModel(NamedTuple):
+    """A model, its formulas, and the steps on which they have agreed with CPython."""
+
+    model: _Model
+    encodings: Sequence[Encoding]
+    steps: Sequence[WalkedStep]
 
 
 class Finding(NamedTuple):
@@ -213,24 +225,65 @@ def walk_encodings(
             for formula in formulas
         )
         check = _Comparison(selected, asserted, interrupts, has_dropped_bounds=has_dropped_bounds)
+        walked: list[_WalkedModel] = []
         for model in _models(spec, formulas[0]):
             if model.sizes and not model.is_large:
                 check.search(model)
             if not model.share:
                 continue
-            encodings = [
-                ConcreteSteps(formula, model.sizes)
-                if isinstance(formula, SymbolicSystem)
-                else _first_order_steps(formula, model, asserted)
-                for formula in formulas
-            ]
+            encodings = _encodings(formulas, model, asserted)
             check.run(model, encodings, budget, depth)
+            walked.append(_WalkedModel(model, encodings, check.compared))
             for encoding in encodings:
                 if isinstance(encoding, _FirstOrder) and not model.is_large:
                     check.run_to_rest(encoding, budget)
             if check.summary.refuted:
                 break
-    return Finding(check.summary, check.violations)
+        summary = check.summary
+        # A bounded check says nothing about other states than those that it reaches.
+        if depth is None and summary.refuted is None and summary.disagreement is None:
+            scale = (budget or _MAX_STEPS) / _MAX_STEPS
+            probes = BranchProbes(asserted, scale * _MAX_WORK, check.check_interrupted)
+            # Constructed states may break what our own code assumes.  That is no fault of a proof.
+            with suppress(Exception, Undecidable), translate_z3_errors():
+                _probe_branches(probes, spec, formulas, walked)
+            summary = probes.add_findings(summary)
+    return Finding(summary, check.violations)
+
+
+def _probe_branches(
+    probes: BranchProbes,
+    spec: PreparedSpec,
+    formulas: Sequence[Formulas],
+    walked: Sequence[_WalkedModel],
+) -> None:
+    """Probe the models that were walked, and then one with larger integers if that may help."""
+    for model, encodings, steps in walked:
+        probes.run(model.spec, model.sizes, encodings, steps)
+    assumed, terms = _symbolic_parameters(formulas[0])
+    sorts = sorts_among(spec.loaded.module, tuple(terms))
+    reached = {name: max(each.model.sizes[name] for each in walked) for name in terms}
+    size = min(2 * probes.unreached_constant(), _MAX_PROBED_INTEGER)
+    larger = {name: size for name in terms if name not in sorts and reached[name] < size}
+    if not larger:
+        return
+    # The sorts do not grow, since merely to load a spec may list all their subsets.
+    allowed = conj(assumed, *(terms[name] <= reached[name] for name in sorts))
+    sizes = _nearest_sizes(terms, _loaded_sizes(spec, terms) | larger, allowed)
+    is_larger = any(sizes[name] > reached[name] for name in larger)
+    if is_larger and (model := _load_model(spec, sizes, 0, is_large=True)):
+        probes.run(model.spec, model.sizes, _encodings(formulas, model, ()), ())
+
+
+def _encodings(
+    formulas: Sequence[Formulas], model: _Model, asserted: Collection[str]
+) -> list[Encoding]:
+    return [
+        ConcreteSteps(formula, model.sizes)
+        if isinstance(formula, SymbolicSystem)
+        else _first_order_steps(formula, model, asserted)
+        for formula in formulas
+    ]
 
 
 def _first_order_steps(
@@ -250,17 +303,21 @@ def _first_order_steps(
     return OriginalSteps(steps, form)
 
 
+def _symbolic_parameters(formulas: Formulas) -> tuple[Formula, Mapping[str, Term]]:
+    """Return what is assumed of the symbolic parameters, and the term for each."""
+    if isinstance(formulas, SymbolicSystem):
+        return formulas.strict_assumption, formulas.parameters
+    system = formulas.spec
+    terms = {name: sort_size_constant(name) for name in system.signature.open_sorts}
+    for name, value in system.constants.items():
+        if isinstance(value, SymbolicInt) and str(value.value) == f"the constant {name}":
+            terms[name] = value.value
+    return formulas.size_constraints, terms
+
+
 def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
     """Yield the models to walk, which satisfy the assumptions if there are symbolic parameters."""
-    terms: Mapping[str, Term]
-    if isinstance(formulas, SymbolicSystem):
-        assumed, terms = formulas.strict_assumption, formulas.parameters
-    else:
-        assumed, system = formulas.size_constraints, formulas.spec
-        terms = {name: sort_size_constant(name) for name in system.signature.open_sorts}
-        for name, value in system.constants.items():
-            if isinstance(value, SymbolicInt) and str(value.value) == f"the constant {name}":
-                terms[name] = value.value
+    assumed, terms = _symbolic_parameters(formulas)
     if not terms:
         yield _Model(spec, {}, 1)
         return
@@ -275,16 +332,31 @@ def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
         sides = term > declared[name], term < declared[name]
         goals += ((declared, conj(assumed, side), 0.0) for side in sides)
     for goal, allowed, share in goals:
-        # Ask z3 for the sizes nearest to the goal that the assumptions allow.
-        excess = {name: term - goal[name] for name, term in terms.items()}
-        nearest = smallest_values(allowed, excess, dict.fromkeys(terms, 0), _SIZING_EFFORT) or {}
-        sizes = {name: goal[name] + nearest.get(name, 0) for name in terms}
-        model = None if sizes in seen else counterexamples.try_instantiate_spec(spec, sizes)
-        if model is not None and model.loaded.module.has_bodies:
+        sizes = _nearest_sizes(terms, goal, allowed)
+        model = None if sizes in seen else _load_model(spec, sizes, share, is_large=goal is distant)
+        if model is not None:
             seen.append(sizes)
-            parameters = counterexamples.model_parameters(spec, sizes)
-            # Without an answer from z3, a computed sort may not have the size that was asked for.
-            yield _Model(model, _loaded_sizes(model, terms), share, goal is distant, parameters)
+            yield model
+
+
+def _nearest_sizes(
+    terms: Mapping[str, Term], goal: Mapping[str, int], allowed: Formula
+) -> dict[str, int]:
+    """Ask z3 for the allowed sizes that are nearest to `goal`; without an answer, return that."""
+    excess = {name: term - goal[name] for name, term in terms.items()}
+    nearest = smallest_values(allowed, excess, dict.fromkeys(terms, 0), _SIZING_EFFORT) or {}
+    return {name: goal[name] + nearest.get(name, 0) for name in terms}
+
+
+def _load_model(
+    spec: PreparedSpec, sizes: Mapping[str, int], share: float, *, is_large: bool
+) -> _Model | None:
+    model = counterexamples.try_instantiate_spec(spec, sizes)
+    if model is None or not model.loaded.module.has_bodies:
+        return None
+    parameters = counterexamples.model_parameters(spec, sizes)
+    # Without an answer from z3, a computed sort may not have the size that was asked for.
+    return _Model(model, _loaded_sizes(model, sizes), share, is_large, parameters)
 
 
 def _loaded_sizes(spec: PreparedSpec, names: Collection[str]) -> dict[str, int]:
@@ -310,16 +382,19 @@ class _Comparison:
         self.summary = CrossCheck()
         self.violations: dict[str, tuple[Violated, ClaimProof]] = {}
         self._failed: set[tuple[str, bool]] = set()
+        self.compared: list[WalkedStep] = []
+        """The steps of the last `run` on which the formulas agreed."""
 
     def search(self, model: _Model) -> None:
         """Search one model briefly, and record its violations."""
-        self._check_interrupted()
+        self.check_interrupted()
         found = counterexamples.brief_violations(model.spec, self._selected, Deadline(None))
         for name, verdict in found.items():
             if replayed := counterexamples.confirm_violation(model.spec, name, verdict.trace):
                 self._record_violation(model, name, replayed)
 
-    def _check_interrupted(self) -> None:
+    def check_interrupted(self) -> None:
+        """Raise `KeyboardInterrupt` after Ctrl-C."""
         if self._interrupts.count > self._earlier_interrupts:
             raise KeyboardInterrupt
 
@@ -340,7 +415,7 @@ class _Comparison:
         self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
     ) -> None:
         """Walk one model.  Formulas and claims are skipped while they are over their budget."""
-        self._model, self._encodings = model, encodings
+        self._model, self._encodings, self.compared = model, encodings, []
         self._listed = list_form(model.spec)
         try:
             walk = LiveWalk(model.spec, self._listed, is_large=model.is_large)
@@ -359,7 +434,7 @@ class _Comparison:
         taken, claim_work, compared = 0, 0, set[tuple[str | None, bool]]()
         while taken < max_steps:
             for step in islice(walk.walk(), 1 + (length if depth is None else depth)):
-                self._check_interrupted()
+                self.check_interrupted()
                 taken, start = taken + 1, walk.meter.work
                 spent = (start - claim_work) / max_work
                 is_spent = budget is None and spent > 1 and taken > min_steps
@@ -405,7 +480,7 @@ class _Comparison:
         walk, traces = self._walk, dict[tuple[str, Binding], list[Snapshot]]()
         samples = [(claim, *walk.bindings(claim, _MAX_BINDINGS**2)) for claim in claims]
         for step in islice(walk.walk(), _MAX_STEPS_TO_REST):
-            self._check_interrupted()
+            self.check_interrupted()
             if step.error is not None or step.state is None or self.summary.disagreement:
                 return
             if walk.meter.work + encoding.work - self._earlier_work > _MAX_WORK_TO_REST:
@@ -520,22 +595,16 @@ class _Comparison:
         answers: list[bool | None] = []
         for encoding in self._encodings:
             answers.append(encoding.admits_step(before, step))
-            if answers[-1] is False and step.error is not None:
-                self._record(step.action, "the last step", "no error", f"fails: {step.error}")
-            elif answers[-1] is False:
-                other = encoding.other_value(before, step)
-                if other is None or step.state is None:
-                    self._record(step.action, "the last step", "no such step", "enabled")
-                else:
-                    index, text = other
-                    name = self._walk.module.fields[index].name
-                    self._record(step.action, name, text, format_value(step.state[index]))
+            if answers[-1] is False:
+                self._record(step.action, *self._walk.describe_rejection(encoding, before, step))
             elif step.error is None and step.state is not None:
                 answers.append(encoding.admits_state(step.state))
                 if answers[-1] is False:
                     self._record(step.action, "the last state", "no such state", "reached")
         if answers and all(answers):
             self.summary = replace(self.summary, steps=self.summary.steps + 1)
+            if before is not None:
+                self.compared.append(WalkedStep(before, self._walk.moves[-1], step))
 
     def _compare_value(
         self, before: State | None, step: Step, claim: Claim, binding: Binding, *, value: bool
@@ -547,19 +616,6 @@ class _Comparison:
                 self._record(claim.name, format_claim(claim, binding), str(not value), str(value))
 
     def _record(self, method: str | None, subject: str, checker: str, python: str) -> None:
-        module, state = self._walk.module, self._walk.steps[-1].state or ()
-        functions = [member.function for member in (*module.actions, *module.claims)]
-        functions += (claim.head for claim in module.temporal)
-        spans = (function.span for function in functions if function.name == method)
-        sizes = counterexamples.format_sizes(self._model.sizes)
-        fields = zip(module.fields, state, strict=False)
-        disagreement = Disagreement(
-            f"{subject} with {sizes}" if sizes else subject,
-            checker,
-            python,
-            next(spans, module.init.span),
-            tuple(map(str, self._walk.moves)),
-            tuple(f"{field.name} = {format_value(value)}" for field, value in fields),
-        )
         if self.summary.refuted is None and self.summary.disagreement is None:
-            self.summary = replace(self.summary, disagreement=disagreement)
+            found = self._walk.disagreement(self._model.sizes, method, subject, checker, python)
+            self.summary = replace(self.summary, disagreement=found)

@@ -762,6 +762,8 @@ class Disagreement:
     span: Span
     steps: tuple[str, ...] = ()
     state: tuple[str, ...] = ()
+    is_constructed: bool = False
+    """Whether `steps` begin in `state`, which was constructed and may be unreachable."""
 
 
 @frozen(slots=True)
@@ -811,6 +813,8 @@ class CrossCheck:
     looked_up: int = 0
     liveness: tuple[str, ...] = ()
     branches: BranchCount | None = None
+    probes: int | None = None
+    """For a proof: the steps that were compared from constructed states."""
     uncompared_fields: tuple[str, ...] = ()
     is_tour_refused: bool = False
 

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from functools import cache, lru_cache, partial
@@ -25,7 +25,14 @@ from random import Random
 from typing import Final, cast
 
 from modelcheck.crosscheck.finite_traces import Snapshot, take_snapshot
-from modelcheck.crosscheck.instance import Call, LiveInstance, LiveModule, Move, Undecidable
+from modelcheck.crosscheck.instance import (
+    Call,
+    LiveInstance,
+    LiveModule,
+    Move,
+    SpecFile,
+    Undecidable,
+)
 from modelcheck.crosscheck.values import OPAQUE, are_same, format_plain
 from modelcheck.crosscheck.work_limit import NO_VALUE, SAMPLE_SIZE, WorkMeter
 from modelcheck.engines.python.value_conversion import (
@@ -40,6 +47,8 @@ from modelcheck.ir.module import Action, Claim
 from modelcheck.ir.stmt import Function, Parameter
 from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value, format_value
+from modelcheck.proofs.encoding.concrete_steps import Encoding
+from modelcheck.proofs.prove.explicit.counterexamples import format_sizes
 from modelcheck.runner.cross_check import interpret_call, spec_file
 from modelcheck.runner.drivers.cross_check_views import to_plain
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -52,6 +61,7 @@ from modelcheck.semantics.interpreter.transition_system import (
     first_ordinary_step,
     named_fields,
 )
+from modelcheck.semantics.results.verdict import Disagreement
 from modelcheck.semantics.saved_references import saves_references
 from modelcheck.semantics.trace import Binding, State, Step
 
@@ -74,7 +84,7 @@ class LiveWalk:
         self.meter = WorkMeter()
         self.steps: list[Step] = []
         self.moves: list[Move] = []
-        self._live = LiveModule(self.meter.instrument(spec_file(spec)))
+        self._live = LiveModule(self._instrument(spec_file(spec)))
         self.is_expanded = self._live.is_expanded
         self._observed = self._scout = LiveInstance(self._live)
         self._list_meter = WorkMeter()  # its own, so that both forms get walks of one length
@@ -90,6 +100,9 @@ class LiveWalk:
         """Actions that this walk avoids, since one such as an abort can preclude all others."""
         self._recent: dict[Type, Value] = {}
         self._known_move: Move | None = None  # from `may_change`, in case every guess fails
+
+    def _instrument(self, file: SpecFile) -> SpecFile:
+        return self.meter.instrument(file)
 
     def walk(self, moves: Sequence[Move] | None = None) -> Iterator[Step]:
         """Start again, and yield random steps, or those of `moves` while they are enabled."""
@@ -158,10 +171,10 @@ class LiveWalk:
             return live.run(take_snapshot, [live.run(live.method(name), arguments)])
         return None
 
-    def _observe(self, live: LiveInstance, move: Move) -> Step | None:
+    def _observe(self, live: LiveInstance, move: Move, random: Random | None = None) -> Step | None:
         """Make `move` on `live`, and return it as a step of a trace; `None` if it is disabled."""
         self.meter.start_call()
-        old, call, fields = live.fields, live.call(move), self.module.fields
+        old, call, fields = live.fields, live.call(move, random), self.module.fields
         self.meter.work += 40 + 2 * len(live.parts)
         if not call.is_enabled:
             return None
@@ -264,10 +277,14 @@ class LiveWalk:
         is_avoided = action.fault or action.name in self._postponed
         return (1 + self._taken[action.name]) ** 0.5 * (20 if is_avoided else 1)
 
+    def _may_time_out(self, state: State) -> bool:
+        fields = named_fields(self.module, state)
+        return not (self._is_large or first_ordinary_step(self.module, fields))
+
     def _guesses(self, action: Action, state: State) -> Iterator[tuple[tuple[Value, ...], bool]]:
         """Yield distinct arguments, and whether the guards that declare parameters admit them."""
         fields, parameters = named_fields(self.module, state), action.function.parameters
-        if action.timeout and (self._is_large or first_ordinary_step(self.module, fields)):
+        if action.timeout and not self._may_time_out(state):
             return
 
         @cache
@@ -361,6 +378,36 @@ class LiveWalk:
             raise
         except Exception as error:  # noqa: BLE001  # user code may raise anything
             return describe_exception(error, live.method(claim.name))
+
+    def describe_rejection(
+        self, encoding: Encoding, before: State | None, step: Step
+    ) -> tuple[str, str, str]:
+        """Return what differs in a step that `encoding` rejects, its value there and in CPython."""
+        if step.error is not None:
+            return "the last step", "no error", f"fails: {step.error}"
+        other = encoding.other_value(before, step)
+        if other is None or step.state is None:
+            return "the last step", "no such step", "enabled"
+        index, text = other
+        return self.module.fields[index].name, text, format_value(step.state[index])
+
+    def disagreement(
+        self, sizes: Mapping[str, int], method: str | None, subject: str, checker: str, python: str
+    ) -> Disagreement:
+        """Return a difference in this action or claim, with the current walk and its last state."""
+        module = self.module
+        functions = [member.function for member in (*module.actions, *module.claims)]
+        functions += (claim.head for claim in module.temporal)
+        spans = (function.span for function in functions if function.name == method)
+        fields = zip(module.fields, self._state, strict=False)
+        return Disagreement(
+            f"{subject} with {format_sizes(sizes)}" if sizes else subject,
+            checker,
+            python,
+            next(spans, module.init.span),
+            tuple(map(str, self.moves)),
+            tuple(f"{field.name} = {format_value(value)}" for field, value in fields),
+        )
 
 
 def _describe_call(call: Call) -> str:
