@@ -258,8 +258,9 @@ def _probe_branches(
     walked: Sequence[_WalkedModel],
 ) -> None:
     """Probe the models that were walked, and then one with larger integers if that may help."""
-    for model, encodings, steps in walked:
-        probes.run(model.spec, model.sizes, encodings, steps)
+    for number, (model, encodings, steps) in enumerate(walked):
+        if number == 0 or model.is_large:  # the smallest model seldom adds a branch
+            probes.run(model.spec, model.sizes, encodings, steps)
     assumed, terms = _symbolic_parameters(formulas[0])
     sorts = sorts_among(spec.loaded.module, tuple(terms))
     reached = {name: max(each.model.sizes[name] for each in walked) for name in terms}

@@ -1,4 +1,4 @@
-"""Branch-distance search for steps on which a proof's formulas and CPython differ (Korel, 1990).
+"""Branch-distance search for steps on which a proof's formulas and CPython differ.
 
 A proof covers states that no short walk reaches, so a fault of the compiler or an encoder can hide
 behind `if self.served == 50`.  A *probe* is a call of an action in a constructed state.  Each round
@@ -46,7 +46,7 @@ from modelcheck.semantics.trace import State, Step
 
 _SAMPLES: Final = 3
 """The steps that are compared for each outcome: to take a branch once may not show its fault."""
-_TRIES: Final = 40
+_TRIES: Final = 100
 """For each outcome, in each model."""
 _SEED_STEPS: Final = 10
 """The length of the walk that finds seeds in a model without compared steps."""
@@ -98,16 +98,21 @@ class BranchProbes:
     def add_findings(self, summary: CrossCheck) -> CrossCheck:
         """Return the summary of the walks, with the counts and the disagreement of the probes."""
         counts = [count for outcome, count in self._compared.items() if outcome.is_branch]
-        if not counts:
+        if not (any(counts) or self._disagreement):
             return summary
         branches = BranchCount(len(counts) - counts.count(0), len(counts))
         return replace(
             summary, branches=branches, probes=self._steps, disagreement=self._disagreement
         )
 
+    def _missed_sites(self) -> set[Site]:
+        """Return the sites for which another model is worth its cost."""
+        missed = (outcome for outcome, count in self._compared.items() if count == 0)
+        return {x.site for x in missed if x.is_branch or self._constants.get(x.site)}
+
     def unreached_constant(self) -> int:
         """Return the largest constant of a test that has an outcome left to compare, or 0."""
-        missed = {outcome.site for outcome, count in self._compared.items() if count == 0}
+        missed = self._missed_sites()
         constants = (abs(number) for site in missed for number in self._constants.get(site, ()))
         return 0 if self._disagreement else max(constants, default=0)
 
@@ -119,7 +124,7 @@ class BranchProbes:
         walked: Sequence[WalkedStep],
     ) -> None:
         """Count the branches of the `walked` steps, which were compared, and probe the others."""
-        is_complete = bool(self._compared) and min(self._compared.values()) >= _SAMPLES
+        is_complete = bool(self._compared) and not self._missed_sites()
         if is_complete or self._disagreement or processes_of(spec.loaded.spec_class):
             return
         self._sizes, self._encodings = sizes, encodings
