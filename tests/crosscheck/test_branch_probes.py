@@ -11,6 +11,7 @@ import pytest
 from support.documents.json_schema import strict_validator
 
 from modelcheck.proofs.prove.explicit import branch_probes, live_walk
+from modelcheck.semantics.interpreter.environment import Misspeculation
 
 pytestmark = pytest.mark.thorough_except("test_a_fault_behind_a_threshold_withdraws_the_proof")
 
@@ -161,9 +162,9 @@ def test_a_branch_that_the_model_excludes_is_not_compared(mc, write) -> None:
     assert "compared 2 of 3 branches" in mc("prove", write("server.py", server())).flat
 
 
-@pytest.mark.parametrize("error", [ValueError, MemoryError, RecursionError])
+@pytest.mark.parametrize("error", [ValueError, MemoryError, Misspeculation])
 def test_an_error_in_the_probes_does_not_lose_the_proof(
-    mc, write, monkeypatch: pytest.MonkeyPatch, error: type[Exception]
+    mc, write, monkeypatch: pytest.MonkeyPatch, error: type[BaseException]
 ) -> None:
     def fail(*_: object) -> None:
         raise error
@@ -273,3 +274,19 @@ def test_a_legitimate_difference_keeps_the_proof(mc, write, name: str) -> None:
     done = mc("prove --json", write("s.py", f"{HEAD.format(jobs=0)}class S(Spec):{HARMLESS[name]}"))
     assert done.code == 0
     assert "probes" in done.json["cross_check"]
+
+
+def test_code_without_a_limit_on_its_loops_gets_no_constructed_state(
+    mc, write, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    spec_file = live_walk.spec_file
+
+    def uninstrumented(spec: Any) -> Any:  # as for a file that can be executed only once
+        file = spec_file(spec)
+        return replace(file, execute=lambda *_: file.execute(lambda tree: tree, {}))
+
+    monkeypatch.setattr(live_walk, "spec_file", uninstrumented)
+    text = f"{HEAD.format(jobs=0)}class S(Spec):{HARMLESS['endless loop']}"
+    done = mc("prove --json", write("s.py", text))
+    assert done.code == 0
+    assert "probes" not in done.json["cross_check"]

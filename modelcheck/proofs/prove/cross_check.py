@@ -39,6 +39,7 @@ from modelcheck.crosscheck.finite_traces import Snapshot, truth_values
 from modelcheck.crosscheck.instance import Undecidable
 from modelcheck.engines.options import ALL_TRANSITIONS
 from modelcheck.host.interrupts import InterruptLatch, latch_interrupts
+from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Function
@@ -65,11 +66,11 @@ from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.terms import Formula, Term, conj
 from modelcheck.runner.cross_check import cross_check, silenced
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.proof import ClaimProof
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     CrossCheck,
-    Disagreement,
     Holds,
     Method,
     PropertyResult,
@@ -245,7 +246,7 @@ def walk_encodings(
             scale = (budget or _MAX_STEPS) / _MAX_STEPS
             probes = BranchProbes(asserted, scale * _MAX_WORK, check.check_interrupted)
             # Constructed states may break what our own code assumes.  That is no fault of a proof.
-            with suppress(Exception, Undecidable), translate_z3_errors():
+            with suppress(Exception, Misspeculation, LimitExceeded), translate_z3_errors():
                 _probe_branches(probes, spec, formulas, walked)
             summary = probes.add_findings(summary)
     return Finding(summary, check.violations)

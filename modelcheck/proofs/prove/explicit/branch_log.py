@@ -10,6 +10,7 @@ import ast
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
+from os.path import realpath
 from typing import Final, NamedTuple
 
 from modelcheck.crosscheck.instance import SpecFile, Undecidable
@@ -83,10 +84,12 @@ class BranchLog:
     """Records the `path` of the instrumented code, and charges its tests to a meter."""
 
     def __init__(self, meter: WorkMeter, settings: Collection[str]) -> None:
-        """Tests that read only the `settings`, which are attributes of `self`, are left out."""
+        """Leave out the tests that read only `settings`, which are attributes of `self`."""
         self._meter, self._settings = meter, settings
         self._sites: list[Site] = []
         self.path = Path({}, {})
+        self.files: set[str] = set()
+        """The files that were instrumented.  Not all can be executed a second time."""
 
     def start_call(self, action: str) -> None:
         """Begin a new path."""
@@ -100,7 +103,9 @@ class BranchLog:
         ) -> Sequence[Namespace]:
             own = {"__test__": self._test, "__operand__": self._operand, "__size__": _limit_size}
             visit = _Instrumenter(self._sites, self._settings).visit
-            return file.execute(lambda tree: rewrite(visit(tree)), {**hooks, **own})
+            namespaces = file.execute(lambda tree: rewrite(visit(tree)), {**hooks, **own})
+            self.files = {realpath(x["__file__"]) for x in namespaces if "__test__" in x}
+            return namespaces
 
         return replace(file, execute=execute)
 

@@ -5,7 +5,7 @@ behind `if self.served == 50`.  A *probe* is a call of an action in a constructe
 takes an outcome of a test that was seldom compared, and a call that has evaluated that test, say
 with `served` at 2.  It mutates that call's state or arguments: integers move by the distance
 between the test's operands, here 48, or some part changes at random.  If the new call has a wanted
-outcome, its step is compared with the formulas, and it becomes a seed for the tests that it reached.
+outcome, its step is compared with the formulas, and it becomes a seed for the tests on its path.
 The tries for each outcome are limited, and so is the work.
 
 A constructed state may be unreachable, so a violation there means nothing: only a disagreement
@@ -41,6 +41,7 @@ from modelcheck.proofs.prove.explicit.live_walk import format_claim
 from modelcheck.proofs.prove.explicit.value_mutation import EmptyTypeError, mutate
 from modelcheck.proofs.prove.side_conditions.iteration_order import search_loops
 from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import BranchCount, CrossCheck, Disagreement
 from modelcheck.semantics.trace import State, Step
 
@@ -85,7 +86,7 @@ class BranchProbes:
     def __init__(
         self, asserted: Collection[str], max_work: float, check_interrupted: Callable[[], None]
     ) -> None:
-        """The claims in `asserted` are proved.  Each model may take `max_work`."""
+        """Take the names of the proved claims, and the budget for each model."""
         self._asserted, self._max_work = asserted, max_work
         self._check_interrupted = check_interrupted
         self._compared: dict[Outcome, int] = {}
@@ -190,7 +191,7 @@ class BranchProbes:
                 return
             tries[target] += 1
             live_work, formula_work = live.meter.work, self._formula_work()
-            with suppress(Undecidable, EmptyTypeError):
+            with suppress(Undecidable, EmptyTypeError, Misspeculation):
                 self._try(target)
             work += _CALL_WORK + min(live.meter.work - live_work, _MAX_CHARGE)
             work += self._formula_work() - formula_work
@@ -241,7 +242,7 @@ class BranchProbes:
         return distance if abs(distance) <= _MAX_DISTANCE else 0
 
     def _compare_step(self, probe: Probe, step: Step) -> bool:
-        """Return whether all formulas admit the step.  Record a difference that is not legitimate."""
+        """Return whether all formulas admit the step; record a difference, unless legitimate."""
         before = probe.before
         if step.error is not None and not (step.state is None and self._compares_errors):
             return False

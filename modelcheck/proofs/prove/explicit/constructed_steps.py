@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
+from os.path import realpath
 from typing import Final, NamedTuple
 
+from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.crosscheck.instance import LiveInstance, Move, SpecFile, Undecidable
 from modelcheck.engines.python.value_conversion import to_declared_value, to_object
 from modelcheck.ir.bit_width import cardinality
-from modelcheck.ir.expr import Subsets
+from modelcheck.ir.expr import Range, Subsets
 from modelcheck.ir.module import Action
-from modelcheck.ir.stmt import Parameter
+from modelcheck.ir.stmt import For, Parameter
 from modelcheck.ir.traversal import reaches_node
 from modelcheck.ir.values import Value
 from modelcheck.proofs.prove.explicit.branch_log import BranchLog, Path
@@ -21,7 +23,6 @@ from modelcheck.semantics.interpreter import domains
 from modelcheck.semantics.interpreter.environment import Env
 from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.trace import State, Step
-
 
 _MAX_SUBSETS: Final = 256
 
@@ -43,7 +44,14 @@ class ConstructedSteps(LiveWalk):
     """
 
     def __init__(self, spec: PreparedSpec) -> None:
+        """Execute the file.  Raises: `Undecidable` if it, or a loop, cannot be instrumented."""
         super().__init__(spec, None, is_large=True)
+        graph = CallGraph()
+        nodes = (node for each in graph.all_functions(self.module) for node in graph.nodes(each))
+        loops = (node for node in nodes if isinstance(node, For | Range))
+        paths = {self.module.init.span.path, *(loop.span.path for loop in loops)}
+        if not self._log.files.issuperset(map(realpath, paths)):
+            raise Undecidable  # the loop may not end in a constructed state
 
     def _instrument(self, file: SpecFile) -> SpecFile:
         components = self._program.components
@@ -76,10 +84,10 @@ class ConstructedSteps(LiveWalk):
     def call(
         self, before: State, action: Action, arguments: Sequence[Value] | None, like: Move | None
     ) -> Probe:
-        """Call `action` in a state that is within bounds, with the choices of `like` or random ones.
+        """Call `action` in a state within bounds, with the choices of `like` or random ones.
 
-        The arguments are guessed if they are `None` or not in their domains.  The step becomes the
-        current walk, so claims can be evaluated after it.  Raises: `Undecidable`.
+        The arguments are guessed if they are `None` or not in their domains.  Afterwards `evaluate`
+        sees the new state, and `disagreement` shows `before` and the call.  Raises: `Undecidable`.
         """
         if arguments is None or not self._declares(before, action, arguments):
             guesses = (row for row, is_declared in self._guesses(action, before) if is_declared)
