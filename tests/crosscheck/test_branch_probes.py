@@ -18,7 +18,7 @@ pytestmark = pytest.mark.thorough_except("test_a_fault_behind_a_threshold_withdr
 HEAD: Final = """\
 from collections import deque
 from typing import Annotated
-from annotated_types import Interval, MaxLen
+from annotated_types import Interval
 from modelcheck import Component, Spec, Symmetric, action, final, init, invariant, oneof, require
 LOST = 0
 JOBS = {jobs}
@@ -204,19 +204,18 @@ def test_a_test_that_configuration_fixes_is_no_branch(mc, write) -> None:
     assert "compared 3 of 3 branches" in done.flat
 
 
-# In each, the formulas and CPython differ in some unreachable state, and rightly so.
+# Each has an unreachable state that must not be constructed, run to its end, or held against it.
 HARMLESS: Final = {
-    "capacity": """
-    log: Annotated[list[bool], MaxLen(2)] = []
-    is_open: bool = False
+    "presumed string": """
+    count: int = 0
+    is_long: bool = False
     @action
     def step(self) -> None:
-        if self.is_open:
-            self.log += [True, True, True]
-            self.log.clear()
+        if self.count == 50:
+            self.is_long = f"n{self.count}" != "n0"
     @invariant
     def claim(self) -> bool:
-        return not self.is_open
+        return self.count == 0
 """,
     "endless loop": """
     left: Annotated[int, Interval(ge=-3, le=3)] = 0
