@@ -417,7 +417,8 @@ class _Comparison:
         self, model: _Model, encodings: Sequence[Encoding], budget: int | None, depth: int | None
     ) -> None:
         """Walk one model.  Formulas and claims are skipped while they are over their budget."""
-        self._model, self._encodings, self.compared = model, encodings, []
+        self._model, self._encodings = model, encodings
+        self.compared = []
         self._listed = list_form(model.spec)
         try:
             walk = LiveWalk(model.spec, self._listed, is_large=model.is_large)

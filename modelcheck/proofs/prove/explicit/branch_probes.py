@@ -39,7 +39,6 @@ from modelcheck.proofs.prove.explicit.branch_log import Kind, Outcome, Site
 from modelcheck.proofs.prove.explicit.constructed_steps import ConstructedSteps, Probe
 from modelcheck.proofs.prove.explicit.live_walk import format_claim
 from modelcheck.proofs.prove.explicit.value_mutation import EmptyTypeError, mutate
-from modelcheck.proofs.prove.side_conditions.iteration_order import search_loops
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import BranchCount, CrossCheck, Disagreement
@@ -129,7 +128,7 @@ class BranchProbes:
         if is_complete or self._disagreement or processes_of(spec.loaded.spec_class):
             return
         self._sizes, self._encodings = sizes, encodings
-        self._compares_errors = EVALUATION in self._asserted and not search_loops(spec)
+        self._compares_errors = EVALUATION in self._asserted and not spec.loaded.searches
         self._seeds: dict[Outcome, list[_Seed]] = defaultdict(list)
         with suppress(Undecidable):
             self._live = ConstructedSteps(spec)
