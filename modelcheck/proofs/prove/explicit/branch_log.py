@@ -10,7 +10,6 @@ import ast
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
-from os.path import realpath
 from typing import Final, NamedTuple
 
 from modelcheck.crosscheck.instance import SpecFile, Undecidable
@@ -88,8 +87,6 @@ class BranchLog:
         self._meter, self._settings = meter, settings
         self._sites: list[Site] = []
         self.path = Path({}, {})
-        self.files: set[str] = set()
-        """The files that were instrumented.  Not all can be executed a second time."""
 
     def start_call(self, action: str) -> None:
         """Begin a new path."""
@@ -104,7 +101,8 @@ class BranchLog:
             own = {"__test__": self._test, "__operand__": self._operand, "__size__": _limit_size}
             visit = _Instrumenter(self._sites, self._settings).visit
             namespaces = file.execute(lambda tree: rewrite(visit(tree)), {**hooks, **own})
-            self.files = {realpath(x["__file__"]) for x in namespaces if "__test__" in x}
+            if "__test__" not in namespaces[0]:
+                raise Undecidable  # It can be executed only once, so nothing would limit its loops.
             return namespaces
 
         return replace(file, execute=execute)

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import cached_property
-from os.path import realpath
 from typing import Final, NamedTuple
 
-from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.crosscheck.instance import LiveInstance, Move, SpecFile, Undecidable
 from modelcheck.engines.python.value_conversion import to_declared_value, to_object
 from modelcheck.ir.bit_width import cardinality
-from modelcheck.ir.expr import Range, Subsets
+from modelcheck.ir.expr import Subsets
 from modelcheck.ir.module import Action
-from modelcheck.ir.stmt import For, Parameter
+from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.traversal import reaches_node
 from modelcheck.ir.values import Value
 from modelcheck.proofs.prove.explicit.branch_log import BranchLog, Path
@@ -44,14 +42,8 @@ class ConstructedSteps(LiveWalk):
     """
 
     def __init__(self, spec: PreparedSpec) -> None:
-        """Execute the file.  Raises: `Undecidable` if it, or a loop, cannot be instrumented."""
+        """Execute the file.  Raises: `Undecidable` if it cannot be instrumented."""
         super().__init__(spec, None, is_large=True)
-        graph = CallGraph()
-        nodes = (node for each in graph.all_functions(self.module) for node in graph.nodes(each))
-        loops = (node for node in nodes if isinstance(node, For | Range))
-        paths = {self.module.init.span.path, *(loop.span.path for loop in loops)}
-        if not self._log.files.issuperset(map(realpath, paths)):
-            raise Undecidable  # the loop may not end in a constructed state
 
     def _instrument(self, file: SpecFile) -> SpecFile:
         components = self._program.components
