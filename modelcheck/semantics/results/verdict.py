@@ -763,6 +763,8 @@ class Disagreement:
     steps: tuple[str, ...] = ()
     state: tuple[str, ...] = ()
     is_in_new_interpreter: bool = False
+    is_constructed: bool = False
+    """Whether `steps` begin in `state`, which was constructed and may be unreachable."""
 
 
 @frozen(slots=True)
@@ -826,6 +828,8 @@ class CrossCheck:
     looked_up: int = 0
     liveness: tuple[str, ...] = ()
     branches: BranchCount | None = None
+    probes: int | None = None
+    """For a proof: the steps that were compared from constructed states."""
     uncompared_fields: tuple[str, ...] = ()
     is_tour_refused: bool = False
     new_interpreter: NewInterpreter | None = None
