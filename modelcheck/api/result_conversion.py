@@ -34,7 +34,11 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
     remarks += [*notes.cut_short_notes(result), *unconfirmed_texts(outcome).values()]
     names = module.claim_names()
     vacuous = (entry for entry in result.untested if entry.is_vacuous_liveness)
-    mistyped = (entry for entry in result.untested if isinstance(entry.cause, MistypedComparison))
+    mistyped = tuple(
+        vacuity_line(entry, module, outcome.sources)
+        for entry in result.untested
+        if isinstance(entry.cause, MistypedComparison)
+    )
     return public.CheckResult(
         spec=outcome.spec,
         parameters=to_public_binding(module.parameters),
@@ -61,7 +65,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
         not_compiled=tuple(map(to_finding, outcome.not_compiled)),
         slowdowns=tuple(map(_convert_slowdown, result.slowdowns)),
         slow_path_share=notes.slow_path_steps(result) / max(1, figures.generated),
-        mistyped=tuple(vacuity_line(entry, module, outcome.sources) for entry in mistyped),
+        _mistyped=mistyped,
     )
 
 

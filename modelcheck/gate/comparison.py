@@ -22,7 +22,11 @@ from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.exit_status import required_breaks, spec_status
-from modelcheck.semantics.results.vacuity import MistypedComparison, RecoveryByFault
+from modelcheck.semantics.results.vacuity import (
+    LivenessVacuityCause,
+    MistypedComparison,
+    RecoveryByFault,
+)
 from modelcheck.semantics.results.verdict import Advice, Holds, Inconclusive, Reason, Result
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
@@ -382,8 +386,9 @@ def has_same_counts(expected: Expectation, actual: ActualResult) -> bool:
 
 def untested_names(result: Result) -> tuple[str, ...]:
     """Return what a manifest lists under `untested`, each name once."""
-    listed = (entry for entry in result.untested if not isinstance(entry.cause, MistypedComparison))
-    return tuple(dict.fromkeys(entry.name for entry in listed if not entry.is_vacuous_liveness))
+    unlisted = LivenessVacuityCause | MistypedComparison
+    names = (entry.name for entry in result.untested if not isinstance(entry.cause, unlisted))
+    return tuple(dict.fromkeys(names))
 
 
 def vacuous_names(result: Result) -> tuple[str, ...]:
@@ -408,7 +413,7 @@ def vacuity_notes(expected: Expectation, actual: Outcome) -> tuple[str, ...]:
     return tuple(
         f"{untested_message(entry, actual.module, actual.sources)}: {hint}"
         for entry in actual.result.untested
-        if entry.name in names and not isinstance(entry.cause, MistypedComparison)
+        if entry.name in names
     )
 
 

@@ -83,26 +83,20 @@ def find_types(kind: type[_Kind], type_: Type) -> list[_Kind]:
     return [part for part in nested_types(type_) if isinstance(part, kind)]
 
 
-def direct_parts(type_: Type) -> tuple[Type, ...]:
-    """Return the types of a type's members, fields, keys, values or elements."""
-    match type_:
-        case UnionType(parts) | TupleType(parts):
-            return parts
-        case RecordType(fields=fields):
-            return tuple(part for _, part in fields)
-        case MapType(key, value):
-            return key, value
-        case IterableType(element) | ListType(element) | SetType(element) | BagType(element):
-            return (element,)
-        case _:
-            return ()
-
-
 def nested_types(type_: Type) -> tuple[Type, ...]:
     """Return `type_` and all the types within it, in pre-order."""
-    if isinstance(type_, RecordType):
-        return type_, *_types_in_fields(type_)
-    return type_, *(inner for part in direct_parts(type_) for inner in nested_types(part))
+    match type_:
+        case UnionType(parts) | TupleType(parts):
+            pass
+        case RecordType():
+            return type_, *_types_in_fields(type_)
+        case MapType(key, value):
+            parts = (key, value)
+        case IterableType(element) | ListType(element) | SetType(element) | BagType(element):
+            parts = (element,)
+        case _:
+            return (type_,)
+    return type_, *(inner for part in parts for inner in nested_types(part))
 
 
 @memoised

@@ -308,12 +308,13 @@ class SpecRun:
 def _with_constant_comparisons(result: Result, warnings: Iterable[Diagnostic]) -> Result:
     """List each selected claim or cover that has a constant comparison, unless it is violated."""
     selected = {claim.name for claim in (*result.properties, *result.covers)}
+    listed = selected.difference(result.violated)
     untested = [
         VacuousPass(name, MistypedComparison(warning.message, warning.span))
         for warning in warnings
         if isinstance(warning, ConstantComparison)
         for name in warning.claims
-        if name in selected and name not in result.violated
+        if name in listed
     ]
     return replace(result, untested=(*result.untested, *untested))
 

@@ -41,6 +41,13 @@ class Plain:
 
 def same(left, right): return left == right
 def is_error(result: int | str): return result == "error"
+def is_zero(value): return value == "0" if isinstance(value, str) else value == 0
+def odd(value: "no[") -> "1 / 0": return value == 1
+
+def has_text():
+    items = [1]
+    items.append("a")
+    return "a" in items
 
 class S(Spec):
     node: Node = Node()
@@ -50,6 +57,7 @@ class S(Spec):
     either: int | str = 0
     maybe: int | None = None
     loose: int = 0
+    leader: Node | None = None
 
     @action
     def go(self) -> None:
@@ -77,6 +85,11 @@ CONSTANT = {
     "self.node.label == 1": "str and int",
     "self.node.is_named()": "`self.term == 'a'` is never true",
     "same(self.node.term, 'a')": "`left == right` is never true",
+    "same(self.terms[0], 1) or same(self.terms[0], 'a')": "`left == right` is never true",
+    "0 <= self.node.term != 'a'": "`self.node.term != 'a'` is always true",
+    "self.leader is None or self.leader.term == 'a'": "int and str",
+    "self.node.term == f'{1}'": "int and str",
+    "self.node.is_named == True": "function and bool",
     "self.plain.count != 'a'": "always true for the inferred types, int and str",
 }
 POSSIBLE = [
@@ -94,17 +107,11 @@ POSSIBLE = [
     "self.plain.result == 'a'",
     "{self.node.term} == frozenset({1})",
     "is_error(self.node.term)",
-    "same(self.terms[0], 'a') or same(self.terms[0], 1)",
+    "is_zero(self.node.term)",
+    "has_text()",
+    "odd(self.node.term)",
     "any(x == 'a' for x in NAMES) or any(x == 0 for x in self.terms)",
 ]
-MATCH = """
-    @cover
-    def matched(self) -> bool:
-        match self.node.term:
-            case 1 | "2":
-                return True
-        return False
-"""
 
 
 @pytest.fixture(scope="module")
@@ -113,7 +120,7 @@ def messages(tmp_path_factory):
     tests = {f"c{n}": test for n, test in enumerate([*CONSTANT, *POSSIBLE])}
     claims = (f"    @step_invariant\n    def {x}(self) -> bool: return {tests[x]}\n" for x in tests)
     path = tmp_path_factory.mktemp("comparisons") / "spec.py"
-    path.write_text(SPEC.format(claims="".join(claims) + MATCH))
+    path.write_text(SPEC.format(claims="".join(claims)))
     warnings = select_tier(load_spec_file(path, {}), "S").warnings
     return {tests.get(x, x): found.message for found in warnings for x in found.claims}
 
@@ -128,11 +135,6 @@ def test_a_comparison_of_unrelated_types_gets_a_warning(messages, test):
 @pytest.mark.parametrize("test", POSSIBLE)
 def test_a_comparison_that_may_be_meant_gets_none(messages, test):
     assert test not in messages
-
-
-@pytest.mark.thorough
-def test_a_value_in_a_case_is_a_comparison(messages):
-    assert messages["matched"].startswith("`self.node.term == '2'` is never true")
 
 
 MISTYPED = """

@@ -200,7 +200,7 @@ def _observe(place: ast.expr, refine: _Refinement, scope: Scope) -> None:
                 refined = _refine_place(place, known, refine)
                 if refined != known:
                     span = scope.span(place)
-                    inference.check_growth(name, refined, span)
+                    inference.check_growth(name, known, refined, span)
                     instance.fields[name] = refined
                     inference.fields[instance.qualified_name(name)] = refined
                     inference.unsettled = redefinition_error(name, known, refined, span)
@@ -321,7 +321,7 @@ def _extend_local(name: str, type_: Type, node: ast.expr, scope: Scope) -> None:
     known = scope.facts.types.get(name, ty.NEVER)
     merged = merge_types(known, type_) or known
     if merged != known:
-        scope.context.inference.check_growth(name, merged, scope.span(node))
+        scope.context.inference.check_growth(name, known, merged, scope.span(node))
         scope.facts.types[name] = merged
         scope.context.inference.unsettled = redefinition_error(
             name, known, merged, scope.span(node)

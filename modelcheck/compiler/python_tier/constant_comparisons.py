@@ -2,9 +2,10 @@
 
 The compiler rejects `self.node.term != "2"` if `term` is an `int` (MC212).  On the Python tier it
 may have stopped before that expression, or may doubt its own types, and the claim holds vacuously.
-So this pass does not depend on lowering.  It follows each claim into the user's helpers, and gives
-every expression a `TypeHint`, from annotations and constants.  Where an operand has neither, it
-takes the types that the compiler has inferred.
+So this pass does not depend on lowering.  It is an abstract interpretation that ignores control
+flow: it follows each claim into the user's helpers, and gives every expression a `TypeHint`, from
+annotations and constants.  Where an operand has neither, it takes the types that the compiler has
+inferred.
 
 CPython does not enforce annotations, so the result is a warning that names the types it rests on.
 Invariant: what is not understood is `_UNKNOWN`, which may equal anything.
@@ -15,22 +16,25 @@ Tests: `tests/cli/test_constant_comparisons.py`.
 from __future__ import annotations
 
 import ast
-import builtins
 from abc import ABCMeta
-from collections import Counter, deque
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from enum import Enum, EnumType
-from inspect import getattr_static
+from functools import partial
+from inspect import getattr_static, unwrap
+from itertools import chain, pairwise, repeat
 from numbers import Number
-from types import FunctionType, ModuleType, NoneType
-from typing import Final, cast
+from operator import attrgetter
+from types import FunctionType, MethodType, ModuleType, NoneType
+from typing import Any, Final, cast
 
 from modelcheck.compiler.lowering.resolution.record_classes import is_standard_method
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser
 from modelcheck.lang import old
+from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.lang.sorts import SortMeta
 from modelcheck.loader.declarations.classes import Method
 from modelcheck.loader.errors.typing import (
@@ -40,7 +44,13 @@ from modelcheck.loader.errors.typing import (
 )
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.loader.syntax.traversal import bound_names, of_type, walk
+from modelcheck.loader.syntax.traversal import (
+    bound_names,
+    has_starred,
+    of_type,
+    unqualified_name,
+    walk,
+)
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.runtime.description import ObjectDescription, TypeHint
 from modelcheck.runtime.structure import PyObject
@@ -48,14 +58,21 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 _UNKNOWN: Final = TypeHint()
-_FAMILIES: Final = (Number, str, (bytes, bytearray), AbstractSet, list, tuple, dict)
+_FAMILIES: Final = (Number, str, (bytes, bytearray), AbstractSet, list, tuple, dict, NoneType)
 """The standard classes that compare by value.  Those of two families are never equal."""
 _TRUTH: Final[Mapping[type, str]] = {
     **dict.fromkeys((ast.Eq, ast.Is, ast.In), "never"),
     **dict.fromkeys((ast.NotEq, ast.IsNot, ast.NotIn), "always"),
 }
-_SEQUENCES: Final = (list, tuple, deque)
-_CONTAINERS: Final = (*_SEQUENCES, set, frozenset, dict, Counter)
+_DISPLAYS: Final[Mapping[type, type]] = {
+    ast.JoinedStr: str,
+    ast.Tuple: tuple,
+    **dict.fromkeys((ast.List, ast.ListComp), list),
+    **dict.fromkeys((ast.Set, ast.SetComp), set),
+    **dict.fromkeys((ast.Dict, ast.DictComp), dict),
+}
+_INDEXABLE: Final = (list, tuple, deque, dict, defaultdict)
+_CONTAINERS: Final = (*_INDEXABLE, set, frozenset, Counter)
 
 
 def find_constant_comparisons(
@@ -67,31 +84,19 @@ def find_constant_comparisons(
     """Return a warning for each such comparison, with the `claims` that use it.
 
     `limits` are the reasons why the spec is not compiled.  No code of the user runs, except for
-    annotations.
+    quoted annotations.
     """
     analysis = _Analysis(file, limits)
     warnings: dict[Span, ConstantComparison] = {}
     for claim in claims:
-        owner = _object_hint(root, claim.path)
-        for found in analysis.check_claim(claim.function, owner):
-            known = warnings.get(found.span, found)
-            warnings[found.span] = replace(known, claims=(*known.claims, claim.qualified_name))
-    return [warnings[span] for span in sorted(warnings)]
-
-
-@dataclass
-class _Scope:
-    """A function, as called with certain arguments."""
-
-    module: UserModule
-    sources: dict[str, list[ast.expr]]
-    """The expressions that each local may be bound to.  A star stands for an element of one."""
-    hints: dict[str, TypeHint] = field(default_factory=dict[str, TypeHint])
-    """The hints of the parameters, and of the locals that have been looked up."""
+        for span, found in analysis.check_claim(claim, root).items():
+            known = warnings.get(span, found)
+            warnings[span] = replace(known, claims=(*known.claims, claim.qualified_name))
+    return sorted(warnings.values(), key=attrgetter("span"))
 
 
 class _Analysis:
-    """An abstract interpretation that ignores control flow, with one visit per kind of call."""
+    """The calls that one claim makes, and what the compiler knows about the spec."""
 
     def __init__(self, file: LoadedFile, limits: Sequence[Diagnostic]) -> None:
         self._file = file
@@ -107,153 +112,148 @@ class _Analysis:
         self._skipped = {*_stored_attributes(file, limits)}
         """The attributes whose inferred types may be incomplete."""
         self._calls: set[Hashable] = set()
-        self._findings: dict[Span, list[ConstantComparison | None]] = {}
-        """The result of each visit to a comparison."""
+        self._findings: dict[Span, ConstantComparison] = {}
 
-    def check_claim(self, function: object, owner: TypeHint) -> list[ConstantComparison]:
-        """Return the comparisons that are constant in every call that a claim makes."""
-        self._calls.clear()
-        self._findings.clear()
+    def check_claim(self, claim: Method, root: ObjectDescription) -> dict[Span, ConstantComparison]:
+        """Return the comparisons that are constant in some call, as the compiler would find."""
+        self._calls, self._findings = set(), {}
         with suppress(Exception):  # Odd classes or deep calls must not cost a spec its verdict.
-            self._call(function, [owner])
-        return [visits[0] for visits in self._findings.values() if visits[0] and all(visits)]
+            self.call(unwrap(claim.function), [_object_hint(root, claim.path)])
+        return self._findings
 
-    def _call(self, callee: PyObject, arguments: Sequence[TypeHint]) -> TypeHint:
-        """Check a function of the user, and return the hint of its result."""
-        found = _definition(callee, self._file)
+    def call(self, callee: PyObject, arguments: Sequence[TypeHint]) -> TypeHint:
+        """Check a function of the user, once for each kind of call, and return its result."""
+        function = getattr_static(callee, "__wrapped__", callee)  # as with `@cache`
+        found = _definition(function, self._file)
         if found is None:
             return _UNKNOWN
         module, definition = found
-        call = definition, *(_describe(_union([x, _element(x)])) for x in arguments)
+
+        def declared(name: str) -> TypeHint:
+            annotation = raw_annotations(function).get(name, Any)
+            return self._analyser.analyse(annotation, module.namespace, {})
+
+        call = definition, *map(_describe, arguments)
         if call not in self._calls:
             self._calls.add(call)
-            nodes = walk(*definition.body)
-            scope = _Scope(module, _local_sources(definition))
+            frame = _Frame(self, module, definition)
+            frame.locals.update(dict.fromkeys(function.__code__.co_freevars, _UNKNOWN))
             parameters = definition.args.posonlyargs + definition.args.args
-            given = dict(zip(parameters, arguments, strict=False))
-            for parameter in parameters + definition.args.kwonlyargs:
+            padded = chain(arguments, repeat(_UNKNOWN))
+            for parameter, given in zip(parameters, padded, strict=False):
                 # The annotation may be wrong, or may be wider for the sake of other callers.
-                hints = given.get(parameter, _UNKNOWN), self._declared(parameter.annotation, module)
-                if parameter.arg not in bound_names(nodes):
-                    scope.hints[parameter.arg] = _union(x for x in hints if x is not _UNKNOWN)
-            for node in nodes:
-                self._visit(node, scope)
-        return self._declared(definition.returns, module)
+                hints = given, declared(parameter.arg)
+                frame.parameters[parameter] = _union(filter(_is_known, hints))
+            for node in of_type(walk(*definition.body), ast.Compare, ast.Call, ast.Attribute):
+                frame.evaluate(node)
+        return declared("return")
 
-    def _declared(self, annotation: ast.expr | None, module: UserModule) -> TypeHint:
-        if annotation is None:
-            return _UNKNOWN
-        return self._analyser.analyse(ast.unparse(annotation), module.namespace, {})
-
-    def _visit(self, node: ast.AST, scope: _Scope) -> None:
-        match node:
-            case ast.Compare(left, [op], [right]) if type(op) in _TRUTH:
-                self._compare(node, left, op, right, scope)
-            case ast.Match(subject, cases):
-                for pattern in _value_patterns(case.pattern for case in cases):
-                    self._compare(pattern, subject, ast.Eq(), pattern.value, scope)
-            case ast.Call() | ast.Attribute():
-                self._hint(node, scope)  # This visits a helper or a property.
-            case _:
-                pass
-
-    def _compare(
-        self,
-        node: ast.Compare | ast.MatchValue,
-        left: ast.expr,
-        op: ast.cmpop,
-        right: ast.expr,
-        scope: _Scope,
-    ) -> None:
-        span = scope.module.source.span(node)
-        first, second = self._hint(left, scope), self._hint(right, scope)
-        if isinstance(op, ast.In | ast.NotIn):
-            second = _element(second)
-        attributes = {part.attr for part in of_type(walk(left, right), ast.Attribute)}
-        is_open = object in _classes(_union([first, second]))
-        types, finding = None, None
-        if _are_disjoint(first, second) and attributes.isdisjoint(self._mistyped):
-            types = "declared", _describe(first), _describe(second)
-        elif is_open and span in self._inferred and attributes.isdisjoint(self._skipped):
+    def compare(self, test: ast.Compare, left: TypeHint, right: TypeHint, span: Span) -> None:
+        """Record `test`, which has one operator, if it is constant."""
+        attributes = {*map(unqualified_name, of_type(walk(test), ast.Attribute))}
+        if _is_known(_union([left, right])):
+            if not _are_disjoint(left, right) or attributes & self._mistyped:
+                return
+            types = "declared", _describe(left), _describe(right)
+        elif span in self._inferred and attributes.isdisjoint(self._skipped):
             types = "inferred", self._inferred[span].left, self._inferred[span].right
-        if types:
-            text = ast.unparse(ast.Compare(left, [op], [right]))
-            finding = ConstantComparison(text, _TRUTH[type(op)], *types, span=span)
-        self._findings.setdefault(span, []).append(finding)
+        else:
+            return
+        truth = _TRUTH[type(test.ops[0])]
+        self._findings[span] = ConstantComparison(ast.unparse(test), truth, *types, span=span)
 
-    def _hint(self, node: ast.expr, scope: _Scope) -> TypeHint:
+
+class _Frame:
+    """A function, as called with certain arguments."""
+
+    def __init__(
+        self, analysis: _Analysis, module: UserModule, definition: ast.FunctionDef
+    ) -> None:
+        self._analysis, self._module = analysis, module
+        self._sources = _local_sources(definition)
+        self.parameters: dict[ast.AST, TypeHint] = {}
+        self.locals: dict[str, TypeHint] = {}
+        """The hints of the variables that have been looked up."""
+
+    def evaluate(self, node: ast.AST) -> TypeHint:
+        """Return the hint of an expression or parameter; `*items` stands for any of the items."""
         match node:
             case ast.Constant(value):
                 return _constant(value)
-            case ast.Name(name):
-                return self._variable(name, scope)
+            case ast.arg():
+                return self.parameters.get(node, _UNKNOWN)
+            case ast.Name(name, ast.Load()):
+                return self._variable(name)
             case ast.Attribute(owner, name):
-                return _union(self._attribute(x, name) for x in self._hint(owner, scope).members)
+                return self._map(partial(self._attribute, name), owner)
             case ast.Subscript(container, index) if not isinstance(index, ast.Slice):
-                return _item(self._hint(container, scope))
+                return self._map(_item, container)
+            case ast.Starred(ast.Call(ast.Attribute(mapping, "values"))):
+                return self._map(_item, mapping)
+            case ast.Starred(ast.Set(items) | ast.List(items) | ast.Tuple(items)):
+                return _union(map(self.evaluate, items))
             case ast.Starred(container):
-                return _element(self._hint(container, scope))
-            case ast.Set(items) | ast.List(items) | ast.Tuple(items):
-                cls = getattr(builtins, type(node).__name__.lower())
-                return TypeHint(cls, arguments=(_union(self._hint(x, scope) for x in items),))
-            case ast.Call():
-                return self._result(node, scope)
-            case _:
+                return self._map(_element, container)
+            case ast.Call(callee, arguments):
+                hints = [] if has_starred(arguments) else [*map(self.evaluate, arguments)]
+                return self._map(partial(self._result, hints), callee)
+            case ast.Compare():
+                self._compare(node)
                 return _UNKNOWN
+            case _:
+                return TypeHint(_DISPLAYS.get(type(node), object))
 
-    def _variable(self, name: str, scope: _Scope) -> TypeHint:
-        if name not in scope.sources:
-            return _lookup(scope.module.namespace, name)
-        if name not in scope.hints:
-            scope.hints[name] = _UNKNOWN  # for `row = row[0]`
-            scope.hints[name] = _union(self._hint(x, scope) for x in scope.sources[name])
-        return scope.hints[name]
+    def _map(self, operation: Callable[[TypeHint], TypeHint], operand: ast.expr) -> TypeHint:
+        """Apply an operation, which would fail on `None`, to each other member of a union."""
+        members = self.evaluate(operand).members
+        return _union(operation(member) for member in members if member.cls is not NoneType)
 
-    def _attribute(self, owner: TypeHint, name: str) -> TypeHint:
+    def _compare(self, node: ast.Compare) -> None:
+        span = self._module.source.span(node)
+        operands = pairwise([node.left, *node.comparators])
+        for op, (left, right) in zip(node.ops, operands, strict=True):
+            other = ast.Starred(right) if isinstance(op, ast.In | ast.NotIn) else right
+            if type(op) in _TRUTH:
+                test = ast.Compare(left, [op], [right])
+                self._analysis.compare(test, self.evaluate(left), self.evaluate(other), span)
+
+    def _variable(self, name: str) -> TypeHint:
+        if name in self._sources and name not in self.locals:
+            self.locals[name] = _UNKNOWN  # for `row = row[0]`
+            self.locals[name] = _union(map(self.evaluate, self._sources[name]))
+        return self.locals.get(name, _lookup(self._module.namespace, name))
+
+    def _attribute(self, name: str, owner: TypeHint) -> TypeHint:
         match owner.literals, getattr_static(owner.cls, name, None):
             case [ModuleType() as module], _:
                 return _lookup(vars(module), name)
             case [EnumType() as enum], _:
                 return _lookup(cast("type[Enum]", enum).__members__, name)
             case _, property(fget=getter):
-                return self._call(getter, [owner])
+                return self._analysis.call(getter, [owner])
+            case _, FunctionType() as method:
+                return TypeHint(MethodType, literals=(method,), arguments=(owner,))
+            case _, staticmethod(__func__=function):
+                return _constant(function)
             case _:
                 return owner.attributes.get(name, _UNKNOWN)
 
-    def _result(self, call: ast.Call, scope: _Scope) -> TypeHint:
-        arguments = [self._hint(argument, scope) for argument in call.args]
-        if of_type(call.args, ast.Starred):
-            arguments.clear()  # Their positions are unknown.
-        if isinstance(call.func, ast.Attribute):
-            name, owners = call.func.attr, self._hint(call.func.value, scope).members
-            return _union(self._method_result(owner, name, arguments) for owner in owners)
-        return self._function_result(self._hint(call.func, scope), arguments)
-
-    def _function_result(self, callee: TypeHint, arguments: list[TypeHint]) -> TypeHint:
+    def _result(self, arguments: list[TypeHint], callee: TypeHint) -> TypeHint:
         function, *_ = callee.literals or (None,)
-        return _union(arguments) if function is old else self._call(function, arguments)
-
-    def _method_result(self, owner: TypeHint, name: str, arguments: list[TypeHint]) -> TypeHint:
-        if owner.cls is ModuleType:
-            return self._function_result(self._attribute(owner, name), arguments)
-        if name == "values" and owner.cls is dict:
-            return TypeHint(deque, arguments=(_item(owner),))  # Like a view, it has no family.
-        method = getattr_static(owner.cls, name, None)
-        # A static or class method has no `self`, so only its annotations count.
-        return self._call(method, [owner, *arguments] if type(method) is FunctionType else [])
+        if function is old:
+            return _union(arguments)
+        return self._analysis.call(function, [*callee.arguments, *arguments])
 
 
 # --- Read the source.
 
 
-def _definition(callee: PyObject, file: LoadedFile) -> tuple[UserModule, ast.FunctionDef] | None:
-    """Return the source of a function in the spec's folder, without its decorators."""
-    while (wrapped := getattr_static(callee, "__wrapped__", None)) is not None:
-        callee = getattr(callee, "__func__", wrapped)
-    if type(callee) is not FunctionType or is_component_module(callee.__module__ or ""):
+def _definition(function: PyObject, file: LoadedFile) -> tuple[UserModule, ast.FunctionDef] | None:
+    """Return the source of a function in the spec's folder."""
+    if type(function) is not FunctionType:
         return None
-    module, code = file.local_module(callee.__module__), callee.__code__
-    if module is None or code.co_freevars not in {(), ("__class__",)}:
+    module, code = file.local_module(function.__module__), function.__code__
+    if module is None or is_component_module(module.name):
         return None
     for definition in module.source.find(ast.FunctionDef):
         first_line = [*definition.decorator_list, definition][0].lineno
@@ -262,28 +262,22 @@ def _definition(callee: PyObject, file: LoadedFile) -> tuple[UserModule, ast.Fun
     return None
 
 
-def _local_sources(definition: ast.FunctionDef) -> dict[str, list[ast.expr]]:
-    """Return the values of each local; none if one of its bindings is not understood."""
-    nodes = walk(definition.args, *definition.body)
-    counts = Counter(bound_names(nodes))
-    sources: dict[str, list[ast.expr]] = {name: [] for name in counts}
-    for node in nodes:
+def _local_sources(definition: ast.FunctionDef) -> dict[str, list[ast.AST]]:
+    """Return the values of each local.  A binding that is not understood stands for itself."""
+    values: dict[ast.AST, ast.AST] = {}
+    sources: dict[str, list[ast.AST]] = defaultdict(list)
+    for node in walk(definition.args, *definition.body):  # A statement precedes its targets.
         match node:
-            case ast.Assign([ast.Name(name)], value):
-                sources[name].append(value)
-            case ast.For(ast.Name(name), items) | ast.comprehension(ast.Name(name), items):
-                sources[name].append(ast.Starred(items))
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
+                values[target] = value
+            case ast.For(target, items) | ast.comprehension(target, items):
+                values[target] = ast.Starred(items)
+            case ast.Call(ast.Name("isinstance"), [ast.Name(name), _]):
+                sources[name].append(node)  # It is meant to have several types.
             case _:
-                pass
-    return {name: found if len(found) == counts[name] else [] for name, found in sources.items()}
-
-
-def _value_patterns(patterns: Iterable[ast.pattern]) -> Iterator[ast.MatchValue]:
-    """Yield the patterns that are compared with the whole subject."""
-    for pattern in patterns:
-        yield from of_type([pattern], ast.MatchValue)
-        if isinstance(pattern, ast.MatchOr):
-            yield from _value_patterns(pattern.patterns)
+                for name in bound_names([node]):
+                    sources[name].append(values.get(node, node))
+    return sources
 
 
 def _stored_attributes(file: LoadedFile, limits: Sequence[Diagnostic]) -> Iterator[str]:
@@ -295,10 +289,10 @@ def _stored_attributes(file: LoadedFile, limits: Sequence[Diagnostic]) -> Iterat
             if statement.lineno <= limit.span.line <= source.span(statement).end_line:
                 # The first child is the target, or a call such as `self.items.append(...)`.
                 target = next(ast.iter_child_nodes(statement))
-                yield getattr(target, "id", "")  # a field's default
+                yield unqualified_name(target)  # a field's default
                 parts = of_type(walk(target), ast.Attribute)
                 assigned = [part for part in parts if isinstance(part.ctx, ast.Store)]
-                yield from (part.attr for part in assigned or parts)
+                yield from map(unqualified_name, assigned or parts)
 
 
 # --- Build and compare hints.
@@ -323,8 +317,7 @@ def _lookup(namespace: Mapping[str, object], name: str) -> TypeHint:
 
 def _union(hints: Iterable[TypeHint]) -> TypeHint:
     """Return the hint that admits all of these; with none, nothing is known."""
-    options = tuple(dict.fromkeys(hints)) or (_UNKNOWN,)
-    return options[0] if len(options) == 1 else TypeHint(options=options)
+    return TypeHint(options=tuple(dict.fromkeys(hints)))
 
 
 def _element(container: TypeHint) -> TypeHint:
@@ -340,7 +333,7 @@ def _element(container: TypeHint) -> TypeHint:
 
 def _item(container: TypeHint) -> TypeHint:
     """Return the hint of `container[index]`."""
-    return _union(container.arguments[-1:]) if container.cls in {*_SEQUENCES, dict} else _UNKNOWN
+    return _union(container.arguments[-1:]) if container.cls in _INDEXABLE else _UNKNOWN
 
 
 def _classes(hint: TypeHint) -> list[type]:
@@ -350,16 +343,19 @@ def _classes(hint: TypeHint) -> list[type]:
     return [*dict.fromkeys(classes)]
 
 
+def _is_known(hint: TypeHint) -> bool:
+    return object not in _classes(hint)
+
+
 def _describe(hint: TypeHint) -> str:
-    return " | ".join(cls.__name__ for cls in _classes(hint)).replace("NoneType", "None")
+    return " | ".join(map(attrgetter("__name__"), _classes(hint))).replace("NoneType", "None")
 
 
 def _are_disjoint(left: TypeHint, right: TypeHint) -> bool:
     """Return whether `==` is false for all values; a defensive test for `None` does not count."""
-    sides = _classes(left), _classes(right)
-    families = [{*map(_family, classes)} for classes in sides]
-    is_known = None not in families[0] | families[1]
-    return is_known and [NoneType] not in sides and families[0].isdisjoint(families[1])
+    first, second = {*map(_family, _classes(left))}, {*map(_family, _classes(right))}
+    is_none_test = {NoneType} in (first, second)
+    return None not in first | second and not is_none_test and first.isdisjoint(second)
 
 
 def _family(cls: type) -> Hashable | None:

@@ -93,6 +93,12 @@ def test_a_deep_but_finite_type_is_compiled(write):
     assert not load(write, "", start).reasons
 
 
+@pytest.mark.thorough
+def test_a_finite_type_with_thousands_of_parts_is_compiled(write):
+    levels = (f"t{n + 1} = (t{n}, t{n}, t{n}, t{n}, t{n})" for n in range(5))
+    assert not load(write, "", "; ".join(["t0 = 0", *levels, "self.t = t5"])).reasons
+
+
 def test_a_special_method_is_not_to_be_renamed_to_a_keyword(write):
     classes = plain_class("N", "a") + "    def __del__(self): pass"
     (reason,) = load(write, classes, "self.n = N(1)").reasons

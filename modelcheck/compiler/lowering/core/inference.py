@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 from functools import lru_cache
-from itertools import combinations, count, islice
+from itertools import combinations, count
 from types import FunctionType
 from typing import Any, Final, TypeAlias, TypeVar, is_typeddict
 
@@ -25,7 +25,6 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.type_relations import (
     assignable_join,
-    direct_parts,
     erase_bounds,
     is_assignable,
     make_union,
@@ -52,12 +51,10 @@ _MAX_ROUNDS: Final = 16
 _ROUNDS_AFTER_NEW_SLOT: Final = 4
 _LONG_LIVE_RANGE: Final = 32
 """The number of frames beyond which a local is not passed on by one frame a round."""
-_MAX_UNROLLINGS: Final = 500
-"""How often an inferred type may repeat itself before it counts as growing without bound."""
+_MAX_GROWTH: Final = 500
+"""An inferred type counts as unbounded if it has more parts than this, and gains as many again."""
 _MAX_CYCLES: Final = 5_000
 """How often a round may meet a record within itself.  `n` classes can form `n!` such paths."""
-_MAX_PLAIN_NESTING: Final = 4
-"""How many lists, dicts or tuples of one kind may enclose each other without being a repetition."""
 
 
 @dataclass
@@ -425,16 +422,18 @@ class Inference:
             self._refresh_records(unsettled)
         return unsettled is None and not self.needs_restart
 
-    def check_growth(self, name: str, type_: Type, span: Span) -> None:
-        """Check that the new type of the variable or field `name` has not exploded.
+    def check_growth(self, name: str, before: Type, after: Type, span: Span) -> None:
+        """Check that the type of the variable or field `name` is not exploding.
 
         A type that contains itself in two places, as a doubly linked list does, at least doubles in
         each round, so the rounds would never run out.  One repetition is no reason to stop: the
-        attempt may still settle, find a mistake, or ask for a fallback that compiles.
+        attempt may still settle, find a mistake, or ask for a fallback that compiles.  Nor is size
+        alone, which a finite type may have.
 
         Raises: `SpecError`, as does `finish_round` from then on.
         """
-        if any(islice(_repetitions(type_, ()), _MAX_UNROLLINGS, None)):
+        size = len(nested_types(before))
+        if size > _MAX_GROWTH and len(nested_types(after)) > size + _MAX_GROWTH:
             self.divergence = UnboundedType(name, span=span)
             raise SpecError(self.divergence)
 
@@ -545,21 +544,10 @@ class Inference:
             if is_reordered:
                 return  # Two stores would swap the members in every round.
         if joined != before:
-            self.check_growth(name, joined, span)
+            self.check_growth(name, before, joined, span)
             self.record_fields[cls, name] = joined
             for relative in self._relatives(cls, name):
                 self.record_fields[relative, name] = joined
             self.unsettled = UnsettledField(cls.__name__, span=span)
             if before in {ty.NEVER, ty.NONE} and frame_label(cls.__name__):  # finitely often
                 self.max_rounds = max(self.max_rounds, self.rounds + _ROUNDS_AFTER_NEW_SLOT)
-
-
-def _repetitions(type_: Type, enclosing: tuple[Hashable, ...]) -> Iterator[Type]:
-    """Yield each record within itself, and each container deep within others of its kind."""
-    is_class = isinstance(type_, ty.RecordType) and not is_tuple(type_.name)
-    kind = type_.name if isinstance(type_, ty.RecordType) else type(type_)
-    allowed = 1 if is_class else _MAX_PLAIN_NESTING
-    if enclosing.count(kind) >= allowed and kind is not ty.UnionType:
-        yield type_
-    for part in direct_parts(type_):
-        yield from _repetitions(part, (*enclosing, kind))
