@@ -116,10 +116,11 @@ class _Analysis:
 
     def check_claim(self, claim: Method, root: ObjectDescription) -> dict[Span, ConstantComparison]:
         """Return the comparisons that are constant in some call, as the compiler would find."""
-        self._calls, self._findings = set(), {}
+        self._calls.clear()
+        self._findings.clear()
         with suppress(Exception):  # Odd classes or deep calls must not cost a spec its verdict.
             self.call(unwrap(claim.function), [_object_hint(root, claim.path)])
-        return self._findings
+        return self._findings.copy()
 
     def call(self, callee: PyObject, arguments: Sequence[TypeHint]) -> TypeHint:
         """Check a function of the user, once for each kind of call, and return its result."""
@@ -268,7 +269,7 @@ def _local_sources(definition: ast.FunctionDef) -> dict[str, list[ast.AST]]:
     sources: dict[str, list[ast.AST]] = defaultdict(list)
     for node in walk(definition.args, *definition.body):  # A statement precedes its targets.
         match node:
-            case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, value) if value:
                 values[target] = value
             case ast.For(target, items) | ast.comprehension(target, items):
                 values[target] = ast.Starred(items)
@@ -348,7 +349,8 @@ def _is_known(hint: TypeHint) -> bool:
 
 
 def _describe(hint: TypeHint) -> str:
-    return " | ".join(map(attrgetter("__name__"), _classes(hint))).replace("NoneType", "None")
+    names: Iterable[str] = map(attrgetter("__name__"), _classes(hint))
+    return " | ".join(names).replace("NoneType", "None")
 
 
 def _are_disjoint(left: TypeHint, right: TypeHint) -> bool:
