@@ -63,9 +63,11 @@ def allow_for_python_tier(
     if _has_key_of_compiled_spec(expected):
         return expected, notes
     is_on_tier = bool(spec.loaded.reasons)  # These say why it is not compiled.
+    has_grown = (expected.distinct or 0) < actual.unreduced.statistics.distinct
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
         change = "needs fewer states" if is_on_tier else "compiles to other counts"
+        change = "needs more states" if is_on_tier and has_grown else change
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
     if is_on_tier:  # It has gained no vacuity checks.
         return expected, notes
@@ -141,13 +143,13 @@ def _has_counts_of_tier(
     recorded, current = expected.distinct or 0, result.statistics.distinct
     # The tier usually has more states, since it also stores orders and sharing.  It can have fewer
     # if a process saves a reference: it merges equal objects that compiled code tells apart by key.
-    may_explain = current < recorded or (
-        0 < recorded < current and saves_references(spec.loaded.module)
-    )
+    # A spec that is still on the tier gains states if a module that it imports late may use `is`.
+    may_have_grown = bool(spec.loaded.reasons) or saves_references(spec.loaded.module)
+    may_explain = current < recorded or (0 < recorded < current and may_have_grown)
     if result.cutoff is not None or not may_explain:
         return False
     try:
-        on_tier = _search_on_tier(spec, recorded, limits, workers)
+        on_tier = _search_on_tier(spec, recorded, limits, workers, has_grown=recorded < current)
     except (SpecError, ConfigError):
         return False
     is_finished = on_tier.cutoff is None
@@ -157,7 +159,12 @@ def _has_counts_of_tier(
 
 
 def _search_on_tier(
-    spec: PreparedSpec, recorded_states: int, limits: Limits, workers: int | None
+    spec: PreparedSpec,
+    recorded_states: int,
+    limits: Limits,
+    workers: int | None,
+    *,
+    has_grown: bool,
 ) -> Result:
     """Search as the tier would, with the whole time limit.  Raises: `SpecError`, `ConfigError`."""
     engine = Engine.AUTO if recorded_states <= _MAX_TIER_STATES else Engine.NATIVE
@@ -170,11 +177,13 @@ def _search_on_tier(
     # `with_presumed_copies` searches again if the sharing of objects turns out to matter.
     # A declaration caches its runtime, so each attempt needs a new one.
     return with_presumed_copies(
-        lambda: search_and_cross_check(_declare_on_tier(spec), options, engines)
+        lambda: search_and_cross_check(
+            _declare_on_tier(spec, has_grown=has_grown), options, engines
+        )
     )
 
 
-def _declare_on_tier(spec: PreparedSpec) -> PreparedSpec:
+def _declare_on_tier(spec: PreparedSpec, *, has_grown: bool) -> PreparedSpec:
     """Return `spec` as if the compiler had rejected it for depending on the order of a dict.
 
     A spec needs a reason to be on the tier, and this one still permits an accelerator.  The result
@@ -183,8 +192,15 @@ def _declare_on_tier(spec: PreparedSpec) -> PreparedSpec:
     loaded = spec.loaded
     reason = OrderDependentList("a dict", span=loaded.module.span)
     # Releases up to 0.4.0 assume the worst of installed packages instead of reading them, and it is
-    # their counts that must be reproduced.
-    declared = declare(loaded.file, loaded.module.name, (reason,), reads_packages=False)
+    # their counts that must be reproduced.  Only a later one can have counted fewer on the tier.
+    reads_packages = has_grown and bool(loaded.reasons)
+    declared = declare(
+        loaded.file,
+        loaded.module.name,
+        (reason,),
+        reads_packages=reads_packages,
+        reads_late_imports=False,
+    )
     # An accelerator is compiled from the file without the tier's instrumentation.  A spec on the
     # tier keeps that in `order_dependent_file`, which is `None` if it has any other reason.
     file = loaded.order_dependent_file if loaded.reasons else loaded.file

@@ -35,7 +35,7 @@ from modelcheck.loader.errors.loading import (
     ReimportFailed,
     ReplacesBuiltin,
 )
-from modelcheck.loader.module_origin import ModuleOrigin, Place, find_place
+from modelcheck.loader.module_origin import ModuleOrigin, Place, find_place, imports_checker
 from modelcheck.loader.parameter_overrides import (
     format_int,
     history_overrides,
@@ -94,19 +94,13 @@ class UserModule:
             is_in_package=bool(self.namespace.get("__package__")),
             declares_spec=any(is_spec_class(cls) and cls.__module__ == name for cls in classes),
             holds_sort=any(Sort in cls.__mro__ for cls in classes),
-            imports_checker=is_bundled or _imports_checker(source),
+            imports_checker=is_bundled or imports_checker(source),
             imports_language=is_bundled or self.api.is_used,
             has_annotations=is_bundled or _has_annotations(source),
         )
 
     def span(self, node: HasLocation) -> Span:
         return self.source.span(node)
-
-
-def _imports_checker(source: SourceFile) -> bool:
-    names = [str(node.module) for node in source.find(ast.ImportFrom)]
-    names += [alias.name for alias in source.find(ast.alias)]
-    return any(name.partition(".")[0] == "modelcheck" for name in names)
 
 
 def _has_annotations(source: SourceFile) -> bool:

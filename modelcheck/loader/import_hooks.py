@@ -39,6 +39,7 @@ from modelcheck.host.overrun import enforced
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.loader import user_modules
+from modelcheck.loader.module_origin import imports_checker
 from modelcheck.loader.module_table import Modules, ModuleTable, bind_component_packages
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.loader.syntax.exception_handlers import protect_guards
@@ -391,6 +392,14 @@ class _LateLoader(_UserModuleLoader):
     ) -> None:
         super().__init__(fullname, path, table, None)
         self._overrides = overrides
+
+    def get_code(self, fullname: str) -> CodeType | None:
+        """Return the code.  If it may call `require`, its handlers do not catch a failed one."""
+        code = super().get_code(fullname)  # It raises the usual `SyntaxError`.
+        source = SourceFile(self.path, decode_source(self.get_data(self.path)))
+        if not imports_checker(source):
+            return code
+        return _compile_with_overrides(source, {}, lambda tree: tree, expands=False)
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module; if it cannot be executed twice, put the first copy in its place."""

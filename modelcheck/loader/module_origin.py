@@ -9,6 +9,7 @@ Tests: `tests/unit/loader/test_module_origin.py`.
 
 from __future__ import annotations
 
+import ast
 import sysconfig
 from enum import Enum, auto
 from functools import cache
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from modelcheck.lang.order import STANDARD_FOLDER
+from modelcheck.source.span import SourceFile
 
 _INSTALLED_NAMES: Final = frozenset({"site-packages", "dist-packages"})
 """`sysconfig` lists neither the user's site folder nor that of another environment on the path."""
@@ -58,6 +60,13 @@ def find_place(path: str, name: str = "", spec_folder: Path | None = None) -> Pl
 @cache
 def _site_folders() -> tuple[str, str]:
     return sysconfig.get_path("purelib"), sysconfig.get_path("platlib")
+
+
+def imports_checker(source: SourceFile) -> bool:
+    """Return whether a file imports any part of `modelcheck`."""
+    names = [str(node.module) for node in source.find(ast.ImportFrom)]
+    names += [alias.name for alias in source.find(ast.alias)]
+    return any(name.partition(".")[0] == "modelcheck" for name in names)
 
 
 class ModuleOrigin(NamedTuple):

@@ -20,12 +20,11 @@ from functools import cached_property
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from threading import RLock
-from traceback import walk_stack
 from types import ModuleType
 from typing import Final, TypeAlias
 
 import modelcheck
-from modelcheck.lang.import_scope import IMPORT_SCOPE
+from modelcheck.lang.import_scope import is_name_taken, with_folder_last
 from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader import user_modules
 
@@ -56,6 +55,8 @@ class ModuleTable:
         self._loaded: Modules = {}
         self._late: Modules = {}
         self._path: list[str] = []
+        self._appended: list[str] = []
+        """The folders that `install` has added to `sys.path`."""
         self.hidden: Modules = {}
         """The host's modules that the table has last displaced."""
         # A swap may happen for each state, so `sys.modules` is scanned only if its size changes.
@@ -63,7 +64,8 @@ class ModuleTable:
 
     def fill(self, loaded: Modules, late: Modules, path: Sequence[str]) -> None:
         """Take the modules and the `sys.path` of the load, and the dict for later imports."""
-        self._loaded, self._late, self._path, self._is_filled = loaded, late, [*path], True
+        self._loaded, self._late, self._is_filled = loaded, late, True
+        self._path = with_folder_last(path, self._folder)
 
     def __enter__(self) -> None:
         with _LOCK:
@@ -84,11 +86,15 @@ class ModuleTable:
         self.hidden = {name: sys.modules[name] for name in names if name in sys.modules}
         _replace_modules(self.hidden, modules)
         sys.meta_path.insert(sys.meta_path.index(PathFinder), self)
+        # A namespace package finds its parts through `sys.path`, without asking any finder.
+        self._appended = [folder for folder in self._path if folder not in sys.path]
+        sys.path += self._appended
         self._size_inside = len(sys.modules)
 
     def uninstall(self) -> None:
         """Undo `install`, and keep the user modules that have been imported since."""
         sys.meta_path.remove(self)
+        sys.path[:] = [folder for folder in sys.path if folder not in self._appended]
         if len(sys.modules) != self._size_inside:
             found, known = user_modules.reimported_modules(self._folder), self._modules()
             self._late.update({name: found[name] for name in found if name not in known})
@@ -102,16 +108,14 @@ class ModuleTable:
     def _own_entry(self) -> Modules:
         """The spec's module, unless it is named after one that it may import, as in `queue.py`."""
         name = self._own.__name__
-        other = getattr(PathFinder.find_spec(name), "origin", None)
-        is_taken = other is not None and str(Path(other).resolve()) != self._own.__file__
-        return {} if is_taken or name in STANDARD_PACKAGES else {name: self._own}
+        return {} if is_name_taken(name, str(self._own.__file__)) else {name: self._own}
 
     def find_spec(
         self, name: str, path: Sequence[str] | None, target: ModuleType | None = None, /
     ) -> ModuleSpec | None:
         """Find a module as the load would have, or return `None` to leave it to other finders."""
-        # A `queue.py` beside the spec is not meant for the checker or the standard library.
-        if name == self._own.__name__ or (name in STANDARD_PACKAGES and not _is_user_importing()):
+        # The checker imports these too, so a folder that the spec has put first must not hide them.
+        if name == self._own.__name__ or name in STANDARD_PACKAGES:
             return None
         spec = PathFinder.find_spec(name, self._path if path is None else path, target)
         spec = spec or _find_elsewhere(name, path)
@@ -151,14 +155,3 @@ def bind_component_packages(modules: Mapping[str, ModuleType]) -> None:
         vars(modelcheck).pop(attribute, None)
         if name in modules:
             setattr(modelcheck, attribute, modules[name])
-
-
-def _is_user_importing() -> bool:
-    """Return whether the innermost import that is running was asked for by a user module."""
-    frames = (frame for frame, _ in walk_stack(sys._getframe(1)))  # noqa: SLF001
-    importer = next(
-        frame.f_globals
-        for frame in frames
-        if frame.f_code.co_name != "find_spec" and frame.f_globals.get("__package__") != "importlib"
-    )
-    return IMPORT_SCOPE in importer

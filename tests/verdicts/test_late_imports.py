@@ -6,6 +6,7 @@ account recognises the message, and holds if it has imported another copy of the
 
 from __future__ import annotations
 
+import ast
 import importlib
 import sys
 from collections.abc import Callable, Iterator
@@ -15,6 +16,7 @@ from textwrap import indent
 import pytest
 
 import modelcheck
+from modelcheck.loader.syntax.inner_imports import scope_inner_imports
 from modelcheck.testing import Drives, drive
 
 MESSAGES = """
@@ -134,17 +136,69 @@ def test_a_folder_that_the_spec_adds_to_the_path_is_searched(
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("top", ["", "import tabnanny"])
-def test_a_module_beside_the_spec_hides_a_standard_one(mc, project: Project, write, top) -> None:
+def test_a_loaded_module_beside_the_spec_hides_a_standard_one(mc, project: Project, write) -> None:
     write("specs/tabnanny.py", LATE)
-    spec = project("import tabnanny\nis_deposit = tabnanny.test(message)", header=top)
+    spec = project("import tabnanny\nis_deposit = tabnanny.test(message)", header="import tabnanny")
     assert_paid_twice(mc("check --json", spec))
 
 
 @pytest.mark.thorough
-def test_a_spec_with_a_standard_name_does_not_hide_that_module(mc, project: Project) -> None:
-    spec = project("import colorsys\nis_deposit = colorsys.ONE_THIRD < 1")
-    assert_paid_twice(mc("check --json", spec.rename(spec.with_stem("colorsys"))))
+@pytest.mark.parametrize(
+    ("name", "body"),
+    [
+        ("tabnanny", "import tabnanny\nis_deposit = bool(tabnanny.check)"),
+        ("bank_rules", STATEMENTS["new-module"]),
+    ],
+    ids=["standard", "own"],
+)
+def test_another_spec_in_the_folder_hides_no_module_from_a_function(
+    mc, project: Project, write, name: str, body: str
+) -> None:
+    write(f"specs/{name}.py", "from modelcheck import Spec\nclass Other(Spec): pass")
+    assert_paid_twice(mc("check --json", project(body)))
+
+
+@pytest.mark.thorough
+def test_a_namespace_package_keeps_its_part_beside_the_spec(mc, project: Project, write) -> None:
+    write("specs/bank_plugins/late.py", LATE)
+    write("src/bank_plugins/other.py")
+    body = "from bank_plugins import late\nis_deposit = late.test(message)"
+    path = [*sys.path]
+    assert_paid_twice(mc("check --json", project(body, header="import bank_plugins.other")))
+    assert sys.path[1:] == path
+
+
+CATCHES_GUARD = """
+from modelcheck import require
+def test(message):
+    try:
+        require(False)
+    except Exception:
+        return True
+"""
+
+
+@pytest.mark.thorough
+def test_a_late_module_cannot_catch_a_failed_guard(mc, project: Project) -> None:
+    spec = project(STATEMENTS["new-module"], late=CATCHES_GUARD)
+    assert mc("check --json --property paid_once", spec).verdicts["paid_once"] == "holds"
+
+
+def test_only_the_import_of_a_standard_module_is_left_as_it_is() -> None:
+    source = (
+        "def f():\n import json, os.path\n from re import sub\n import os, bank\n from .re import x"
+    )
+    [function] = scope_inner_imports(ast.parse(source)).body
+    assert [type(node) for node in function.body] == [ast.Import, ast.ImportFrom, *[ast.With] * 2]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("name", "test"), [("colorsys", "ONE_THIRD < 1"), ("bank_rules", "test(message)")]
+)
+def test_a_spec_does_not_hide_the_module_of_its_name(mc, project: Project, name, test) -> None:
+    spec = project(f"import {name}\nis_deposit = {name}.{test}")
+    assert_paid_twice(mc("check --json", spec.rename(spec.with_stem(name))))
 
 
 @pytest.mark.thorough
@@ -157,7 +211,8 @@ def test_a_component_is_that_of_the_spec(mc, project: Project) -> None:
 @pytest.mark.thorough
 def test_a_late_module_that_can_run_only_once_is_kept(mc, project: Project, monkeypatch) -> None:
     monkeypatch.setattr(sys, "metrics", {"payments"}, raising=False)
-    late = "import sys\nsys.metrics.remove('payments')\ndef test(message): return True"
+    metrics = "vars(sys).get('metrics', {'payments'})"  # A new interpreter has its own.
+    late = f"import sys\n{metrics}.remove('payments')\ndef test(message): return True"
     assert_paid_twice(mc("check --json", project(FORMS["new-submodule"], late=late)))
 
 
@@ -296,7 +351,6 @@ class Sharing(Spec):
         ("import bank.inner.late as late", "bank/inner/late/__init__.py"),
         ("from bank.forward import late", "bank/late.py"),
         ("late = importlib.import_module('bank.late')", "bank/late.py"),
-        ("import tabnanny as late", "tabnanny.py"),
     ],
 )
 def test_a_late_module_may_compare_identities(
@@ -309,3 +363,51 @@ def test_a_late_module_may_compare_identities(
     write(f"{folder}/bank/forward.py", "from . import late")
     write(f"{folder}/{file}", "def same(a, b): return a is b")
     assert mc("check --json --cross-check off", spec).verdicts["apart"] == "violated"
+
+
+PAIRS = """
+from modelcheck import Spec, action, invariant
+from bank import account
+class S(Spec):
+    a: tuple = ()
+    b: tuple = ()
+    @action
+    def share(self): self.a = self.b = account.pair(1)
+    @action
+    def apart(self): self.a, self.b = account.pair(1), account.pair(1)
+    @invariant
+    def same(self): return self.a == self.b
+"""
+RELEASED_MANIFEST = """
+claims = "408918cd"
+
+[models.default]
+time = "fast"
+result = "success"
+distinctStates = 2
+totalStates = {generated}
+stateDepth = 1
+holds = ["same"]
+untested = []
+"""
+"""As 0.5.0 writes it, with 5 generated states: it merges a shared tuple with two equal ones."""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("unused", "generated", "passes"),
+    [
+        ("from . import late", 5, True),
+        ("__import__(name)", 5, True),
+        ("__import__(name)", 4, False),
+    ],
+)
+def test_the_gate_accepts_counts_from_before_late_modules_were_analysed(
+    mc, project: Project, write, unused: str, generated: int, *, passes: bool
+) -> None:
+    spec = project("pass", late="def same(a, b): return a is b")
+    spec.write_text(PAIRS)
+    write("src/bank/account.py", f"def pair(n): return (n, 0.5)\ndef load(name): {unused}")
+    write("specs/retry.toml", RELEASED_MANIFEST.format(generated=generated))
+    done = mc("gate", spec)
+    assert (done.code == 0) == passes, done.text

@@ -61,6 +61,7 @@ from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.description import (
     MethodDescription,
+    Observations,
     ParameterDomain,
     SpecDescription,
     TypeHint,
@@ -76,11 +77,14 @@ def declare(
     reasons: tuple[Diagnostic, ...] = (),
     *,
     reads_packages: bool = True,
+    reads_late_imports: bool = True,
 ) -> LoadedSpec:
     """Describe the spec class `name` for the Python tier; `reasons` say why it is not lowered.
 
     The file is executed again, instrumented, so the result has its own classes.  No method runs.
     Unless it `reads_packages`, it assumes the worst of installed ones, as releases up to 0.4.0 do.
+    Unless it `reads_late_imports`, it overlooks what only functions import, as releases up to 0.5.0
+    do.  That is unsound, and serves only to reproduce their counts.
     Raises: `SpecError` with all diagnostics; `ConfigError` if there is no such class.
     """
     caches = CacheMonitor(StepControl())
@@ -97,7 +101,8 @@ def declare(
         imported=executed.imported,
         executed=executed,
     )
-    return _Declarer(file, name, caches, installed, reasons).declare(loaded, is_refined=False)
+    observe = partial(find_observations, installed=installed, reads_late_imports=reads_late_imports)
+    return _Declarer(file, name, caches, observe, reasons).declare(loaded, is_refined=False)
 
 
 def _guard_inputs(
@@ -127,11 +132,11 @@ class _Declarer:
         loaded: LoadedFile,
         name: str,
         caches: CacheMonitor,
-        installed: list[UserModule],
+        observe: Callable[..., Observations],
         reasons: tuple[Diagnostic, ...],
     ) -> None:
         self.loaded, self.caches, self.reasons = loaded, caches, reasons
-        self.installed = installed
+        self.observe = observe
         self.spec = loaded.get_spec(name)
         self.members = MemberCollector(loaded, HintAnalyser.for_file(loaded))
         self.root = self.members.collect(self.spec.cls, self.spec.span)
@@ -183,7 +188,7 @@ class _Declarer:
             self.descriptions[init.name],
             tuple(self.descriptions[action.name] for action in actions),
             self.descriptions,
-            find_observations(self.modules, elsewhere, self.installed, self.root),
+            self.observe(self.modules, elsewhere, root=self.root),
             control,
             self.caches,
             (*(file.namespace for file in self.modules), *external.values()),
@@ -256,7 +261,7 @@ class _Declarer:
         if refined is None:
             return None
         file, cls = refined
-        declarer = _Declarer(file, cls.__name__, self.caches, self.installed, self.reasons)
+        declarer = _Declarer(file, cls.__name__, self.caches, self.observe, self.reasons)
         declarer.modules = self.modules
         abstract = declarer.declare(file, is_refined=True)
         abstract = erase_histories(abstract, rules.refines_argument_span(method))

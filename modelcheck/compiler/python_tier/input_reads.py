@@ -35,7 +35,7 @@ from modelcheck.compiler.python_tier.input_sources import (
 )
 from modelcheck.compiler.python_tier.logging_flow import is_only_logged
 from modelcheck.compiler.python_tier.time_arguments import may_be_none
-from modelcheck.lang.order import STANDARD_FOLDER, STANDARD_PACKAGES, is_a
+from modelcheck.lang.order import STANDARD_PACKAGES, is_a, is_standard_namespace
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.lints.effects import IS_CLOCK
 from modelcheck.loader.syntax.traversal import attribute_chain
@@ -134,9 +134,7 @@ def call_diagnostic(
 def package_of(frame: FrameType) -> str:
     """Return the top-level package of running code; "" for a user's `queue.py` or the like."""
     name = str(frame.f_globals.get("__name__")).partition(".")[0]
-    is_namesake = name in STANDARD_PACKAGES and not frame.f_code.co_filename.startswith(
-        (STANDARD_FOLDER, "<")
-    )
+    is_namesake = name in STANDARD_PACKAGES and not is_standard_namespace(frame.f_globals)
     return "" if is_namesake else name
 
 

@@ -1,9 +1,8 @@
 """Read the user's modules that a function may be the first to import, for the source analyses.
 
 `observations.py` assumes the worst of a package that it has not read.  It trusts the rest of a
-package of which it has read a part, and any standard name.  So if a method has `from . import
-audit`, or `import sched` with a `sched.py` beside the spec, it must be given that file too.  The
-files are only parsed; nothing is imported here.
+package of which it has read a part.  So if a method has `from . import audit`, it must be given
+that file too.  The files are only parsed; nothing is imported here.
 
 Tests: `tests/verdicts/test_late_imports.py`.
 """
@@ -18,7 +17,6 @@ from importlib.util import resolve_name
 from pathlib import Path
 
 from modelcheck.compiler.python_tier.effects import last_name
-from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.module_origin import Place
 from modelcheck.loader.syntax.parser import read_source
@@ -27,14 +25,10 @@ from modelcheck.source.diagnostic import ConfigError, SpecError
 
 
 def late_modules(modules: Sequence[UserModule]) -> list[UserModule]:
-    """Return the further modules that the import statements in functions lead to.
-
-    `modules` are the executed ones, starting with the spec's own.
-    """
+    """Return the further modules that the import statements in functions lead to."""
     modules = [module for module in modules if module.place is not Place.CHECKER]
     # For each top-level name that the analyses trust, the folder in which an import finds it.
-    roots = dict.fromkeys(STANDARD_PACKAGES, _root(modules[0]))
-    roots |= {module.name.partition(".")[0]: _root(module) for module in modules}
+    roots = {module.name.partition(".")[0]: _root(module) for module in modules}
     seen = {module.name for module in modules}
     found: list[UserModule] = []
     pending = [

@@ -99,18 +99,21 @@ def find_observations(
     external: Sequence[UserModule],
     installed: Sequence[UserModule],
     root: ObjectDescription,
+    *,
+    reads_late_imports: bool,
 ) -> Observations:
     """Analyse the modules of a spec together.
 
     The order of dicts is traced only through the `local` ones; what reaches other code keeps it.
     """
-    external = (*external, *late_modules((*local, *external)))
+    if reads_late_imports:
+        external = (*external, *late_modules((*local, *external)))
     modules = (*local, *external)
     trees = [inline_iterators(module.tree, module.namespace) for module in local]
     all_trees = [*trees, *(module.tree for module in external)]
     effects = EffectAnalysis(walk(*all_trees))
     nodes = effects.nodes
-    computed = computed_imports(nodes)
+    computed = computed_imports(nodes) if reads_late_imports else []
     imports = unknown_imports(nodes, modules, STANDARD_PACKAGES) + computed
     library = _library_effects(nodes, modules, installed, has_computed_import=bool(computed))
     analysis = _analyse_orders(local, trees, nodes)

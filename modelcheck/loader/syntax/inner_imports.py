@@ -6,7 +6,8 @@
 
 The Python tier runs whole steps in that scope (`loader/module_table.py`).  The rewrite is for all
 the other places in which the checker calls the user's code: to compare, copy or print an object,
-or to compute a constant.
+or to compute a constant.  It costs several times as much as the import itself, so it leaves out the
+standard library, of which there is only one copy.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from opcode import opmap
 from types import CodeType
 from typing import Final
 
+from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader.syntax.exception_handlers import BLOCKS
 from modelcheck.loader.syntax.traversal import located, walk
 
@@ -38,11 +40,19 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> None:
         block: list[ast.AST] = getattr(parent, name, [])
         for index, node in enumerate(block):
             _rewrite_blocks(node, is_in_function=is_in_function)
-            if is_in_function and isinstance(node, ast.Import | ast.ImportFrom):
+            if is_in_function and not _imported_packages(node) <= STANDARD_PACKAGES:
                 scope = ast.withitem(ast.parse(_SCOPE, mode="eval").body)
                 for part in walk(scope.context_expr):
                     ast.copy_location(part, node)
                 block[index] = located(ast.With([scope], [node]), node)
+
+
+def _imported_packages(node: ast.AST) -> set[str]:
+    """Return the top-level names that a statement imports; "" stands for a relative import."""
+    if isinstance(node, ast.ImportFrom):
+        return {"" if node.level else str(node.module).partition(".")[0]}
+    aliases = node.names if isinstance(node, ast.Import) else []
+    return {alias.name.partition(".")[0] for alias in aliases}
 
 
 def has_inner_import(code: CodeType) -> bool:

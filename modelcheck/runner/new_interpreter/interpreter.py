@@ -26,6 +26,7 @@ from modelcheck.crosscheck.rules import Namespace
 from modelcheck.crosscheck.values import PyObject
 from modelcheck.host.overrun import enforced
 from modelcheck.host.supervisor import Child, ProgressCallback, can_fork, single_call
+from modelcheck.lang.import_scope import is_name_taken, with_folder_last
 from modelcheck.runner.new_interpreter.first_instance import FirstInstance
 
 _IMPORT_LIMIT_S, _PATH_LIMIT_S = 15.0, 60.0
@@ -122,20 +123,27 @@ class _Importer:
         name, self._hooks = self._program.modules[0], hooks
         spec = self._module_spec(name)
         main, namesake = module_from_spec(spec), sys.modules.get(name)
-        sys.path.insert(0, str(Path(str(spec.origin)).parent))
+        folder = Path(str(spec.origin)).parent
+        sys.path.insert(0, str(folder))
         sys.meta_path.insert(0, self)
         sys.dont_write_bytecode = True
         sys.modules[name] = main
         with chdir("."):  # As in the search, the import cannot change the working directory.
             cast("_CodeLoader", spec.loader).exec_module(main)
-        sys.modules[name] = namesake or main  # A spec may be called `queue.py`.
+        sys.path = with_folder_last(sys.path, folder)
         others = filter(None, map(sys.modules.get, self._program.modules[1:]))
         for (module, variable), qualified in self._program.class_names.items():
             getattr(sys.modules[module], variable).__name__ = qualified
-        return [vars(main), *map(vars, others)]
+        namespaces = [vars(main), *map(vars, others)]
+        if namesake is not None:  # A spec may be called `queue.py`.
+            sys.modules[name] = namesake
+        elif is_name_taken(name, str(spec.origin)):
+            del sys.modules[name]
+        return namespaces
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
-        return self._module_spec(name) if name in self._program.codes else None
+        is_given = name in self._program.codes and name != self._program.modules[0]
+        return self._module_spec(name) if is_given else None
 
     def _module_spec(self, name: str) -> ModuleSpec:
         code: CodeType = marshal.loads(self._program.codes[name])  # noqa: S302  # from our parent
