@@ -1,7 +1,7 @@
 """Accept a manifest that was written on the Python tier, now that its spec has other counts.
 
 The Python tier runs the specs that the compiler rejects. A new release may compile such a spec, or
-store its states more compactly. An unchanged spec then has other state counts, and the compiler's
+store more or less of its states. An unchanged spec then has other state counts, and the compiler's
 extra checks may find more vacuous claims. An upgrade must not fail the gate for that, so
 `gate/judgement.py` calls `allow_for_python_tier` before it compares anything.
 
@@ -66,8 +66,8 @@ def allow_for_python_tier(
     has_grown = (expected.distinct or 0) < actual.unreduced.statistics.distinct
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
-        change = "needs fewer states" if is_on_tier else "compiles to other counts"
-        change = "needs more states" if is_on_tier and has_grown else change
+        direction = "more" if has_grown else "fewer"
+        change = f"needs {direction} states" if is_on_tier else "compiles to other counts"
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
     if is_on_tier:  # It has gained no vacuity checks.
         return expected, notes

@@ -365,6 +365,14 @@ def test_a_late_module_may_compare_identities(
     assert mc("check --json --cross-check off", spec).verdicts["apart"] == "violated"
 
 
+@pytest.mark.thorough
+def test_a_late_module_with_a_standard_name_may_compare_identities(
+    mc, project: Project, write
+) -> None:
+    statement = "import tabnanny as late"
+    test_a_late_module_may_compare_identities(mc, project, write, statement, "tabnanny.py", "src")
+
+
 PAIRS = """
 from modelcheck import Spec, action, invariant
 from bank import account
