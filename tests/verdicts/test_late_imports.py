@@ -97,7 +97,7 @@ def project(write, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[
         return write("specs/retry.py", SPEC.format(header=header))
 
     yield write_project
-    for name in [name for name in sys.modules if name.startswith(("bank", "retry"))]:
+    for name in [name for name in sys.modules if name.startswith(("bank", "retry", "tabnanny"))]:
         del sys.modules[name]
 
 
