@@ -15,7 +15,7 @@ from __future__ import annotations
 import ast
 from opcode import opmap
 from types import CodeType
-from typing import Final
+from typing import Final, cast
 
 from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.loader.syntax.exception_handlers import BLOCKS
@@ -44,7 +44,7 @@ def _rewrite_blocks(parent: ast.AST, *, is_in_function: bool) -> None:
                 scope = ast.withitem(ast.parse(_SCOPE, mode="eval").body)
                 for part in walk(scope.context_expr):
                     ast.copy_location(part, node)
-                block[index] = located(ast.With([scope], [node]), node)
+                block[index] = located(ast.With([scope], [cast("ast.stmt", node)]), node)
 
 
 def _imported_packages(node: ast.AST) -> set[str]:

@@ -134,7 +134,7 @@ class _Importer:
         others = filter(None, map(sys.modules.get, self._program.modules[1:]))
         for (module, variable), qualified in self._program.class_names.items():
             getattr(sys.modules[module], variable).__name__ = qualified
-        namespaces = [vars(main), *map(vars, others)]
+        namespaces: list[Namespace] = [vars(main), *map(vars, others)]
         if namesake is not None:  # A spec may be called `queue.py`.
             sys.modules[name] = namesake
         elif is_name_taken(name, str(spec.origin)):
