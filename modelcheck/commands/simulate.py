@@ -14,7 +14,7 @@ from modelcheck.runner import spec_runner
 from modelcheck.runner.cross_check import cross_check
 from modelcheck.runner.engine_selection import run_simulation
 from modelcheck.runner.request import SpecRequest
-from modelcheck.runner.spec_loading import PreparedSpec, graph_cause, relevant_lemmas
+from modelcheck.runner.spec_loading import PreparedSpec, relevant_lemmas, restarted
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.runner.speculation import unless_announced
 from modelcheck.semantics.results.verdict import Method, Result
@@ -48,9 +48,9 @@ def _simulate_spec(request: SimulateRequest, context: SpecContext) -> Iterator[O
     try:
         yield _outcome(request, context)
     except SpecError as error:
-        file = replace(context.file, graph_cause=graph_cause(context.file, error))
+        file = restarted(context.file, error)
         observer = context.on_progress and partial(unless_announced, context.on_progress)
-        yield _outcome(request, replace(context, file=file, on_progress=observer))
+        yield from _simulate_spec(request, replace(context, file=file, on_progress=observer))
 
 
 def _outcome(request: SimulateRequest, context: SpecContext) -> Outcome:

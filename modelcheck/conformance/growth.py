@@ -86,7 +86,8 @@ class GrowableSpec:
             parameters = (*self.initial.parameters, *key)
             with _large_sorts():
                 file = _load_grown_file(self._target.path, dict(self.initial.parameters), dict(key))
-                file = replace(file, has_logged_arguments=loaded.file.has_logged_arguments)
+                is_logged = loaded.file.has_logged_arguments
+                file = replace(file, has_logged_arguments=is_logged, copied_fields=None)
                 grown = with_processes(with_histories(select_tier(file, loaded.module.name)))
             self._loads[key] = replace(self.initial, loaded=grown, parameters=parameters)
         # The solver sees only simple expressions, so check the sizes that came out.
@@ -105,6 +106,9 @@ def load_subject(spec: str, parameters: RawParameters) -> GrowableSpec | Sequent
     target = spec_loading.resolve_single_target(spec)
     with _large_sorts():
         file = spec_loading.load_file(target, parameters, requires_spec=False)
+        file = replace(
+            file, copied_fields=None
+        )  # A log has the contents of objects, not their names.
         if (cls := _find_plain_class(file, target.class_name)) is not None:
             return SequentialClass(f"{target.path}::{cls.__name__}", file, cls)
         name = target.class_name or file.main_spec().name

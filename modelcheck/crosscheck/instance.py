@@ -18,7 +18,7 @@ from modelcheck.crosscheck.unwinding import Unwinding
 from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
-from modelcheck.lang.defaults import find_sentinels, parts_to_copy
+from modelcheck.lang.defaults import MemberSharing, find_members, find_sentinels, parts_to_copy
 from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import LazySubsets, Run, current_run
 from modelcheck.lang.lazy_choices import LAZY_GLOBALS
@@ -52,6 +52,7 @@ class SpecFile:
     """Whether a claim is known to change such a state, which the engine undoes."""
     find_library_counters: Callable[[Iterable[object]], set[int]] = lambda _: set()
     """Returns the `id`s of the `Counter`s within some fields that keep their zero counts."""
+    member_sharing: MemberSharing | None = None
 
 
 class Pick(NamedTuple):
@@ -145,6 +146,8 @@ class LiveModule:
         if spec.is_python_tier:
             with self.import_scope:
                 shared = find_sentinels(self.cls, copied)
+                for members in find_members(self.cls, copied, shared, spec.member_sharing).values():
+                    shared |= members
             for name in copied:
                 for key in parts_to_copy(getattr(self.cls, name, None), shared):
                     self.sentinels.pop(key, None)

@@ -23,7 +23,7 @@ from modelcheck.ir.claims import INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.values import Value, format_value
 from modelcheck.report.processes.lanes import fixed_actor
 from modelcheck.runner.histories import may_handle_exceptions
-from modelcheck.runner.spec_loading import PreparedSpec, graph_cause, with_graphs
+from modelcheck.runner.spec_loading import PreparedSpec, restarted, with_file
 from modelcheck.semantics.results.state_analysis import (
     ClaimValue,
     DisabledAction,
@@ -70,11 +70,11 @@ class SteppedModel:
         self.positions = WeakSet[Position]()
 
     def switch_to_graphs(self, error: SpecError) -> None:
-        """Store states as object graphs, and take the steps to each position in use again.
+        """Store states as `restarted` decides, and take the steps to each position in use again.
 
         Raises: `error` if that would not help.
         """
-        spec = with_graphs(self.spec, graph_cause(self.spec.loaded.file, error))
+        spec = with_file(self.spec, restarted(self.spec.loaded.file, error))
         model = spec_model(spec.program)
         with model.activate():
             [*model.initial_transitions()]  # If this rejects the spec, the positions stay valid.

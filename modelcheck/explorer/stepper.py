@@ -34,7 +34,8 @@ def load_stepper(spec: str, parameters: RawParameters = (), model: str | None = 
     Raises: `SpecError` and `ConfigError`.
     """
     prepared, _ = spec_loading.prepare_with_model(spec, parameters, model)
-    return make_stepper(prepared)
+    # A restart with copies would rename the arguments of the steps that have been taken.
+    return make_stepper(spec_loading.with_copied_members(prepared))
 
 
 def make_stepper(spec: spec_loading.PreparedSpec, claim: str | None = None) -> Stepper:

@@ -184,7 +184,8 @@ def _declare_on_tier(spec: PreparedSpec) -> PreparedSpec:
     reason = OrderDependentList("a dict", span=loaded.module.span)
     # Releases up to 0.4.0 assume the worst of installed packages instead of reading them, and it is
     # their counts that must be reproduced.
-    declared = declare(loaded.file, loaded.module.name, (reason,), reads_packages=False)
+    copying = replace(loaded.file, copied_fields=None)  # as those releases do
+    declared = declare(copying, loaded.module.name, (reason,), reads_packages=False)
     # An accelerator is compiled from the file without the tier's instrumentation.  A spec on the
     # tier keeps that in `order_dependent_file`, which is `None` if it has any other reason.
     file = loaded.order_dependent_file if loaded.reasons else loaded.file

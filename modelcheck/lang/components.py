@@ -34,8 +34,7 @@ class Component:
         names = (name for each in cls.__mro__ for name in vars(each) if not name.startswith("__"))
         present = (name for name in names if hasattr(cls, name))  # A descriptor may raise.
         fields = [name for name in present if is_data(getattr(cls, name))]
-        sentinels = find_sentinels(cls, fields, doubts_defaults=True)
-        assign_defaults(component, fields, partial(copy_default, sentinels))
+        assign_defaults(component, fields, partial(copy_default, find_sentinels(cls, fields)))
         return component
 
     def has_claim(self, name: str) -> bool:  # for overriding

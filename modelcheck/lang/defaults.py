@@ -16,9 +16,9 @@ other than through a field. `find_sentinels` walks the object graph twice. From 
 reaches both markers. From the class's code, through the globals that this names, it reaches only
 `EMPTY`. So `copy_default` makes a new list and a new second marker, and keeps `EMPTY`.
 
-With `nodes = list(NODES)`, steps may well change the members, and each instance then needs its own.
-So they are sentinels only if the source shows no such change (`member_uses.py`), or if it compares
-them, which no copy would survive.
+With `nodes = list(NODES)`, steps may well change the *members*, and each instance then needs its
+own.  So `find_members` lists them apart from the sentinels.  They are shared on the presumption
+that no step changes them, which `engines/python/tier/watching/shared_members.py` checks.
 
 The walks use `gc.get_referents` and key objects by `id`, since the user's objects may be
 unhashable, or define their own iteration and equality.  `tests/verdicts/test_library_state.py` has
@@ -36,7 +36,7 @@ from __future__ import annotations
 import gc
 import sys
 from abc import ABC
-from collections import Counter, defaultdict, deque
+from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import MISSING, Field
@@ -44,12 +44,18 @@ from enum import Enum
 from functools import partial
 from itertools import chain
 from opcode import opmap
-from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType
-from typing import Any, Final, Generic
+from types import (
+    BuiltinFunctionType,
+    CodeType,
+    FrameType,
+    FunctionType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any, Final, Generic, NamedTuple
 
 from modelcheck.lang.lazy_annotations import is_annotate_function
 from modelcheck.lang.marks import MARK, Role
-from modelcheck.lang.member_uses import MemberUses
 from modelcheck.lang.order import is_a, is_standard, is_standard_namespace
 from modelcheck.lang.sorts import Sort
 
@@ -62,10 +68,9 @@ _SINGLETONS: Final = (type(None), Enum, Sort)
 _MODULE_LOOKUPS: Final = frozenset({"modules", "import_module", "__import__"})
 """Code with one of these names may get at a module without an `import` statement."""
 _COLLECTIONS: Final = (list, tuple, dict, set, frozenset)
-_MUTABLE_COLLECTIONS: Final = frozenset[type]({list, dict, set, deque})
-_IMMUTABLE: Final = frozenset[type]({bool, int, float, str, bytes, range, tuple, frozenset})
-_PASSIVE_BASES: Final = frozenset({object, tuple, Generic, ABC})
-"""Standard classes whose methods change no instance."""
+MUTABLE_COLLECTIONS: Final = (list, dict, set, deque)
+_PLAIN_BASES: Final = frozenset({object, tuple, Generic, ABC, SimpleNamespace})
+"""Standard classes that give an instance no mutable state other than its attributes."""
 
 
 # Copying and assigning defaults
@@ -75,7 +80,7 @@ def copy_default(sentinels: dict[int, Any], default: object) -> object:
     """Return a deep copy of a default, within which the `sentinels` keep their identity."""
     # `deepcopy` takes an object in its memo to be copied already, and uses that entry.
     memo = sentinels.copy()
-    if is_spec_class(type(default)):  # A component is copied, even if code names it.
+    if type(default) is not object:  # The default itself is copied, even if code names it.
         memo.pop(id(default), None)
     return deepcopy(default, memo)
 
@@ -122,9 +127,7 @@ def _has_init(cls: type) -> bool:
 # Finding sentinels
 
 
-def find_sentinels(
-    owner: type, fields: Collection[str], *, doubts_defaults: bool = False
-) -> dict[int, Any]:
+def find_sentinels(owner: type, fields: Collection[str]) -> dict[int, Any]:
     """Return, by `id`, the parts of the defaults of `fields` that their copies share with them.
 
     They are compared by identity, and code can reach them other than through a field:
@@ -132,93 +135,75 @@ def find_sentinels(
         x = [EMPTY]         shared, if a method names `EMPTY`
         x = [object()]      shared, since a bare object has nothing but its identity
         x = [Marker()]      copied, since only the field leads to it
-        x = list(NODES)     shared, if a method names `NODES` or another default has its items;
-                            but copied if steps may change those, and do not compare them
-
-    If code uses `is`, the last rule also applies to any instance that has an `__eq__`.  With
-    `doubts_defaults`, it applies to `x = EMPTY` too.
+        x = list(NODES)     no sentinels, since the field has all its items; see `find_members`
     """
     defaults = [getattr(owner, name, None) for name in fields]
     parts = _reachable(defaults, _contents)
     candidates = _ids_without_eq(parts)
-    plain = {key for key, part in parts.items() if _is_plain_instance(part)}
-    if not candidates and not plain:
+    if not candidates:
         return {}
     member_ids = set[int]().union(*map(_copied_members, defaults))
-    # The classes and functions within the defaults are code too.  But a closure is part of its
-    # default, so what it captures is not thereby a sentinel.
-    code = [part for part in parts.values() if is_a(part, _CODE) and not _is_closure(part)]
-    successors = partial(_visible_to_code, fields=fields)
-    exposed = named = _reachable([owner, *code], partial(successors, member_ids=set()))
-    if not member_ids.isdisjoint(exposed):
-        named = _reachable([owner, *code], partial(successors, member_ids=member_ids))
-    shared = {key for key in candidates if key in named or type(parts[key]) is object}
-    by_field = {
-        f"self.{name}": _reachable([default], _contents).keys()
-        for name, default in zip(fields, defaults, strict=True)
+    seen_by_code = _seen_by_code(owner, fields, parts.values(), member_ids)
+    return {
+        key: parts[key] for key in candidates if key in seen_by_code or type(parts[key]) is object
     }
-    counts = Counter(chain.from_iterable(by_field.values()))
-    if doubts_defaults:
-        shared -= {id(obj) for obj in defaults if type(obj) is not object and counts[id(obj)] == 1}
-    if doubtful := {key for key in plain - shared if key in exposed or counts[key] > 1}:
-        functions = [
-            obj
-            for obj in exposed.values()
-            if is_a(obj, FunctionType) and not _is_trusted(obj.__globals__)
-        ]
-        uses = MemberUses(
-            functions, {obj.__name__ for obj in exposed.values() if is_spec_class(obj)}
-        )
-        if not uses.uses_identity:
-            doubtful &= candidates
-        changing = _changing([parts[key] for key in doubtful], shared, uses)
-        shared |= doubtful - changing
-        shared |= doubtful & candidates & _compared(functions, uses, by_field)
-    return {key: part for key, part in parts.items() if key in shared}
 
 
-def _changing(roots: list[object], sentinels: set[int], uses: MemberUses) -> set[int]:
-    """Return the `id`s of the objects that may change or have a part that may, from `roots` on."""
+class MemberSharing(NamedTuple):
+    """Which members of defaults keep their identity.  The engine and the cross-check must agree."""
+
+    copied_fields: frozenset[str]
+    """The fields that get copies, since a step has changed one of their members."""
+    compares_identities: bool
+    """Whether `is` may tell an instance that has an `__eq__` from its copy."""
+
+
+def find_members(
+    owner: type, fields: Collection[str], sentinels: Collection[int], sharing: MemberSharing | None
+) -> dict[str, dict[int, Any]]:
+    """Return the further instances that the copies of each field's default share, by `id`.
+
+    Code can reach them through a global or another field too.  A field without any is left out.
+    """
+    if sharing is None:
+        return {}
+    parts = {name: _reachable([getattr(owner, name, None)], _contents) for name in fields}
+    excluded = set(sentinels).union(*(parts[name] for name in parts.keys() & sharing.copied_fields))
+    everything = dict(chain.from_iterable(map(dict.items, parts.values())))
+    candidates = {
+        key
+        for key in everything.keys() - excluded
+        if is_plain_instance(everything[key])
+        and (sharing.compares_identities or _compares_by_identity(everything[key]))
+    }
+    if not candidates:
+        return {}
+    repeated = Counter(chain.from_iterable(parts.values())) - Counter(everything.keys())
+    candidates &= repeated.keys() | _seen_by_code(owner, fields, everything.values(), set())
+    found = {
+        name: {key: parts[name][key] for key in candidates & parts[name].keys()} for name in parts
+    }
+    return {
+        name: members
+        for name, members in found.items()
+        if members and all(map(_can_be_restored, parts_of(members.values())))
+    }
+
+
+def parts_of(objects: Iterable[object]) -> Iterable[Any]:
+    """Return some objects and the data that they hold, including the dicts of their attributes."""
 
     def held(obj: object) -> list[object]:
-        attributes = _instance_dict(obj)
-        parts = [*_contents(obj), *attributes.values()]
-        data = [part for part in parts if _is_closure(part) or not is_a(part, _CODE + _SINGLETONS)]
-        return [part for part in data if part is not attributes and id(part) not in sentinels]
+        attributes = [vars(obj)] if type(obj).__dictoffset__ and _contents(obj) else []
+        return [*attributes, *_contents(obj)]
 
-    holders, changing = defaultdict[int, list[object]](list), list[object]()
-    for obj in _reachable(roots, held).values():
-        if _is_plain_instance(obj):
-            may_change = uses.may_assign(obj)
-        else:
-            may_change = type(obj) not in _IMMUTABLE | _MUTABLE_COLLECTIONS
-        attributes = _instance_dict(obj)
-        only_read = {id(part) for name, part in attributes.items() if not uses.may_lend(name)}
-        for part in held(obj):
-            holders[id(part)].append(obj)
-            may_change |= type(part) in _MUTABLE_COLLECTIONS and id(part) not in only_read
-        if may_change:
-            changing.append(obj)
-    return {*_reachable(changing, lambda obj: holders[id(obj)])}
+    return _reachable([*objects], held).values()
 
 
-def _compared(
-    functions: Iterable[FunctionType], uses: MemberUses, parts: Mapping[str, Collection[int]]
-) -> set[int]:
-    """Return the `id`s of the `parts` of each field that a global has, if code compares the two."""
-    found: set[int] = set()
-    for function in functions:
-        for namespace, names in named_globals(function, includes_computed=False):
-            for field, name in uses.compared:
-                if field in parts and name in names:
-                    found |= _reachable([namespace[name]], _contents).keys() & parts[field]
-    return found
-
-
-def _is_plain_instance(obj: object) -> bool:
-    """Return whether only the source of the user's code and of libraries can change `obj`."""
-    bases = [base for base in type(obj).__mro__ if base not in _PASSIVE_BASES]
-    return bool(bases) and not any(map(_is_opaque_class, bases))
+def is_plain_instance(obj: object) -> bool:
+    """Return whether a user's or library's object keeps all mutable state in its attributes."""
+    bases = [base for base in type(obj).__mro__ if base not in _PLAIN_BASES]
+    return type(obj) not in {object, tuple} and not any(map(_is_opaque_class, bases))
 
 
 def _is_opaque_class(cls: type) -> bool:
@@ -226,8 +211,24 @@ def _is_opaque_class(cls: type) -> bool:
     return is_extension or is_standard(cls) or _is_checker(cls.__module__)
 
 
-def _instance_dict(obj: object) -> Mapping[str, object]:
-    return getattr(obj, "__dict__", {}) if type(obj).__dictoffset__ else {}
+def _can_be_restored(obj: object) -> bool:
+    """Return whether `obj` is constant, or a change to it can be seen and undone."""
+    cls = type(obj)
+    is_value = cls.__hash__ is not None and cls.__eq__ is not object.__eq__  # such as a `Decimal`
+    is_known = is_a(obj, (*MUTABLE_COLLECTIONS, *_CODE, *_SINGLETONS)) or cls is object
+    is_constant = is_value or cls.__module__ == "logging"
+    return (is_constant or is_known or is_plain_instance(obj)) and not _is_closure(obj)
+
+
+def _seen_by_code(
+    owner: type, fields: Collection[str], parts: Iterable[object], member_ids: set[int]
+) -> dict[int, Any]:
+    """Return what code can reach without reading the `fields`, whose defaults have the `parts`."""
+    # The classes and functions within the defaults are code too.  But a closure is part of its
+    # default, so what it captures is not thereby a sentinel.
+    code = [part for part in parts if is_a(part, _CODE) and not _is_closure(part)]
+    successors = partial(_visible_to_code, fields=fields, member_ids=member_ids)
+    return _reachable([owner, *code], successors)
 
 
 def parts_to_copy(default: object, sentinels: Mapping[int, object]) -> set[int]:

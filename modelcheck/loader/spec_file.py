@@ -151,6 +151,11 @@ class LoadedFile:
     """Whether to presume that no implicit exception is caught, even without speculation."""
     graph_cause: Diagnostic | None = None
     """The rejection because of which the Python tier stores states as object graphs."""
+    copied_fields: frozenset[str] | None = frozenset()
+    """The fields for which the Python tier copies the members of a default such as `list(NODES)`.
+
+    `None` is all of them, for commands that cannot start again when a step changes a member.
+    """
     needs_handlers: bool = False
     """Whether a search has reached an omitted handler, so that as few as possible are omitted."""
     ignored_annotations: frozenset[Span | str] | None = None

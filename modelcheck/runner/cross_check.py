@@ -186,7 +186,15 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     is_impure = "MC412" in loaded.description.warnings
     find_counters = loaded.description.observations.library_counters.find
     return instance.SpecFile(
-        execute, name, fields, is_python_tier, layouts, has_graphs, is_impure, find_counters
+        execute,
+        name,
+        fields,
+        is_python_tier,
+        layouts,
+        has_graphs,
+        is_impure,
+        find_counters,
+        loaded.description.member_sharing,
     )
 
 

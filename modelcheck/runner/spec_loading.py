@@ -11,7 +11,7 @@ from dataclasses import field, replace
 from functools import lru_cache, partial
 from itertools import product
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.pipeline import LoadedSpec, lower
@@ -25,6 +25,7 @@ from modelcheck.compiler.tiers import (
 from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.lang.defaults import find_members, find_sentinels
 from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.loading import RepeatedParameter
 from modelcheck.loader.parameter_overrides import format_override, index_overrides
@@ -47,6 +48,8 @@ from modelcheck.source.span import SourceFile, Span
 if TYPE_CHECKING:
     from modelcheck.runtime.description import ActionGuards
     from modelcheck.semantics.trace import State
+
+_T = TypeVar("_T")
 
 
 @frozen
@@ -389,27 +392,59 @@ def _load_for_proof(target: Target, parameters: RawParameters, **options: object
     return prepare_spec(target, parameters, replace(file, **changes), spec_class)
 
 
-def graph_cause(file: LoadedFile, error: SpecError) -> Diagnostic:
-    """Return the rejection in `error` because of which to start again with object graphs.
+def restarted(file: LoadedFile, error: SpecError) -> LoadedFile:
+    """Return `file` in the mode in which to start again after the rejection in `error`.
 
-    Every command that runs the Python tier decides it here.  It has to start from the initial
-    states, because trees have lost the sharing in the states so far.
-    Raises: `error` if states are graphs already, or graphs would not help.
+    That has copies in the fields whose members a step has changed, or else object graphs.  Every
+    command that runs the Python tier decides it here.  It has to start from the initial states,
+    because trees have lost the sharing in the states so far.
+    Raises: `error` if no other mode would help.
     """
-    from modelcheck.engines.python.tier.errors import graph_may_help  # start-up time
+    from modelcheck.engines.python.tier import errors as tier_errors  # start-up time
 
-    if file.graph_cause is not None or not graph_may_help(error.diagnostics[0]):
+    cause, copied = error.diagnostics[0], file.copied_fields or frozenset[str]()
+    if isinstance(cause, tier_errors.GlobalMutation) and not cause.sharing_fields <= copied:
+        # Only the sharing may have needed graphs.
+        return replace(file, copied_fields=copied | cause.sharing_fields, graph_cause=None)
+    if file.graph_cause is not None or not tier_errors.graph_may_help(cause):
         raise error
-    return error.diagnostics[0]
+    return replace(file, graph_cause=cause)
 
 
-def with_graphs(spec: PreparedSpec, cause: Diagnostic) -> PreparedSpec:
-    """Return the spec, with the same lemmas, and with object graphs for states."""
+def with_file(spec: PreparedSpec, file: LoadedFile) -> PreparedSpec:
+    """Return the spec, with the same lemmas, from its file in another mode."""
     path, _, name = spec.spec.rpartition("::")
-    file = replace(spec.loaded.file, graph_cause=cause)
     target = Target(Path(path), name, text=file.source.text)
     again = prepare_spec(target, spec.parameters, file, file.get_spec(name))
     return again.with_lemmas([claim.name for claim in spec.loaded.module.claims])
+
+
+def with_restarts(
+    spec: PreparedSpec, work: Callable[[PreparedSpec], _T]
+) -> tuple[PreparedSpec, _T]:
+    """Return the spec in the first mode that does not reject `work`, and the result of that."""
+    while True:
+        try:
+            return spec, work(spec)
+        except SpecError as error:
+            spec = with_file(spec, restarted(spec.loaded.file, error))
+
+
+def with_copied_members(spec: PreparedSpec) -> PreparedSpec:
+    """Return the spec for a command that cannot start again if a step changes a shared member."""
+    if not sharing_fields(spec):
+        return spec
+    return with_file(spec, replace(spec.loaded.file, copied_fields=None))
+
+
+def sharing_fields(spec: PreparedSpec) -> list[str]:
+    """Return the fields that share members of their defaults with the globals or each other."""
+    if (description := spec.loaded.description) is None:
+        return []
+    cls, fields = description.root.cls, {*description.root.fields, *description.root.components}
+    with description.import_scope:
+        sentinels = find_sentinels(cls, fields)
+        return sorted(find_members(cls, fields, sentinels, description.member_sharing))
 
 
 def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:
@@ -420,6 +455,7 @@ def _options(file: LoadedFile) -> dict[str, Any]:
     """Return the attributes that say how the specs of `file` are lowered."""
     return {
         "graph_cause": file.graph_cause,
+        "copied_fields": file.copied_fields,
         "is_grown": file.is_grown,
         "has_logged_arguments": file.has_logged_arguments,
         "unproved_bounds": file.unproved_bounds,
@@ -478,7 +514,7 @@ def merge_model_parameters(
 
 
 def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
-    """Load and lower the one spec that `path.py` or `path.py::Class` names.
+    """Load and lower the one spec that `path.py` or `path.py::Class` names, without restarts.
 
     Raises: `SpecError` and `ConfigError`.
     """
@@ -486,7 +522,7 @@ def prepare_single_spec(spec: str, overrides: RawParameters) -> PreparedSpec:
     start = time.perf_counter()
     file, (spec_class,) = load_target(target, overrides)
     seconds = time.perf_counter() - start
-    prepared = prepare_spec(target, overrides, file, spec_class)
+    prepared = prepare_spec(target, overrides, replace(file, copied_fields=None), spec_class)
     return replace(prepared, seconds=prepared.seconds + seconds)
 
 

@@ -28,7 +28,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cache, partial
 from itertools import islice
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import EngineOptions, Options
@@ -42,9 +42,9 @@ from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
     Target,
-    graph_cause,
     prepare_spec,
     presuming,
+    restarted,
 )
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.semantics.interpreter.environment import (
@@ -60,7 +60,7 @@ from modelcheck.semantics.interpreter.environment import (
 )
 from modelcheck.semantics.interpreter.transition_system import all_hold, reachable_steps
 from modelcheck.semantics.results.verdict import Limits, Reason
-from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.source.diagnostic import SpecError
 
 _T = TypeVar("_T")
 
@@ -83,7 +83,8 @@ class Speculation:
         self._presumes_copies = True
         self._presumes_values = not keeps_counts
         self._has_announced_tier = False
-        self._graph_cause: Diagnostic | None = None
+        self._tier_mode: dict[str, Any] = {}
+        """The attributes of the file that restarts of the Python tier have set."""
         self._presuming: Callable[..., LoadedFile] = cache(presuming)
         """Copies a file once for the same options, so that it keeps its `lowering_errors`."""
 
@@ -104,8 +105,8 @@ class Speculation:
     @contextmanager
     def _attempt(self, file: LoadedFile) -> Generator[LoadedFile]:
         current = self._presumptions
-        if self._graph_cause is not None:
-            file = replace(file, graph_cause=self._graph_cause)
+        if self._tier_mode:
+            file = replace(file, **self._tier_mode)
         token, copies_token = IS_SPECULATING.set(True), PRESUMES_COPIES.set(self._presumes_copies)
         values_token = PRESUMES_VALUES.set(self._presumes_values)
         resets_token = LIBRARY_RESETS.set([])
@@ -124,7 +125,11 @@ class Speculation:
             if current.presumed_integers and "MC409" in codes:
                 self._presumptions = current._replace(presumed_integers=frozenset())
             else:
-                self._graph_cause, self._has_announced_tier = graph_cause(file, error), True
+                file, self._has_announced_tier = restarted(file, error), True
+                self._tier_mode = {
+                    "graph_cause": file.graph_cause,
+                    "copied_fields": file.copied_fields,
+                }
         finally:
             IS_SPECULATING.reset(token)
             PRESUMES_COPIES.reset(copies_token)

@@ -12,6 +12,7 @@ from math import ceil, floor, inf
 from numbers import Number
 from typing import Final, NamedTuple
 
+from modelcheck.lang.defaults import MemberSharing
 from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
@@ -287,6 +288,8 @@ class SpecDescription:
     """Whether its import sorted a set or a `Map`, so that the compiler's constants may differ."""
     graph_cause: Diagnostic | None = None
     """If states are object graphs, the rejection that the spec gets with trees."""
+    member_sharing: MemberSharing | None = None
+    """Which members of the defaults keep their identity; `None` if only sentinels do."""
     warnings: dict[str, Diagnostic] = field(default_factory=dict[str, Diagnostic], repr=False)
     """What the engine has warned of while it ran the spec, by code."""
     engine_cache: dict[type, PyObject] = field(default_factory=dict[type, PyObject], repr=False)

@@ -28,6 +28,11 @@ class Point(NamedTuple): x: int
 class Job: is_done = False
 STATES, ROWS, KEYS, POINTS = [State("a"), State("b")], [Row("a")], [Key("a")], [Point(1)]
 TABLE, JOBS = {"a": State("a")}, [Job()]
+class Cell:
+    __slots__ = ("count", "log")
+    def __init__(self): self.count, self.log = 0, []
+    def is_new(self): return not (self.count or self.log)
+CELLS = [Cell()]
 def first(): return STATES[0]
 def has_member(items, x): return any(x is item for item in items)
 """
@@ -46,7 +51,7 @@ def check(
         folder.mkdir()
         (folder / "members.py").write_text(LIBRARY)
         monkeypatch.syspath_prepend(folder)
-        names = "STATES, ROWS, KEYS, POINTS, TABLE, JOBS, Box, first, has_member"
+        names = "STATES, ROWS, KEYS, POINTS, TABLE, JOBS, CELLS, Box, first, has_member"
         top = LIBRARY if place == "spec" else f"from members import {names}\n"
         members = f"{fields};;hit = False;;@invariant;;def c(self): return not self.hit"
         text = spec_with(init, f"{step};;self.hit = {condition}", members)
@@ -74,6 +79,7 @@ UNCHANGED: Final = {
     "frozen": ("x = list(KEYS)", "first() and self.x[0] is KEYS[0]"),
     "named_tuple": ("x = list(POINTS)", "first() and self.x[0] is POINTS[0]"),
     "two_fields": ("x = list(STATES);;z = STATES[0]", "self.z in self.x"),
+    "reflection": ("x = list(STATES)", "getattr(self.x[0], 'name') and self.x[0] is first()"),
     "read_dict": ("x = list(STATES)", "self.x[0].target() == 1 and self.x[0] == first()"),
 }
 
@@ -100,6 +106,7 @@ def test_members_that_no_step_changes_keep_their_identity(
         ("edges = self.x[0].edges;;edges.clear()", "not self.x[0].edges"),
         ("self.x[0].seen = True", "self.x[0].seen"),
         ("self.x[0].start()", "all(a is b or a in STATES for a in STATES for b in STATES)"),
+        ("self.x[0].is_up = 0", "self.x[0].is_up is not first().is_up"),
         ("setattr(self.x[0], 'is_up', True)", "self.x[0].is_up"),
     ],
 )
@@ -117,41 +124,43 @@ def test_a_change_to_other_members_costs_no_identity(check: Callable[..., Any]) 
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    "condition",
-    ["self.x[0] is STATES[0]", "self.x[0] in STATES", "any(self.x[0] == s for s in STATES)"],
-)
-def test_members_that_are_compared_and_changed_are_refused(
-    check: Callable[..., Any], condition: str
+def test_copied_members_get_a_warning_and_no_refusal(check: Callable[..., Any]) -> None:
+    done = check("x = list(STATES)", "self.x[0].start()", "self.x[0] is first() is None", "spec")
+    assert (done.code, "MC413" in done.out) == (0, True), done.text
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("init", ["pass", CYCLE])
+@pytest.mark.parametrize("change", ["count += 1", "log.append(1)"])
+def test_a_restart_undoes_the_change_to_a_member_in_a_library(
+    check: Callable[..., Any], change: str, init: str
 ) -> None:
-    assert "MC402" in check("x = list(STATES)", "self.x[0].start()", condition, "spec").out
+    step = f"require(self.x[0].is_new());;self.x[0].{change}"
+    assert_violated(check("x = list(CELLS)", step, "CELLS[0].is_new()", "site-packages", init))
 
 
-COMPONENT: Final = """
-from modelcheck import Component, Spec, action, invariant
-class Mode: count = 0
-IDLE = Mode()
-class Machine(Component):
-    mode: Mode = IDLE
-    def __init__(self): pass
-    def step(self): {step}
-    def is_valid(self): return {claim}
+REPLAYED: Final = """
+from modelcheck import Spec, action, invariant, require
+class Node:
+    def __init__(self, name): self.name, self.is_up = name, False
+NODES = [Node("a"), Node("b")]
 class S(Spec):
-    machine: Machine = Machine()
-    n: int = 0
+    x = {default}
     @action
-    def step(self) -> None: self.n = 1 - self.n; self.machine.step()
+    def drop(self, node: Node) -> None:
+        require(node in self.x)
+        self.x.remove(node)
     @invariant
-    def c(self) -> bool: return self.machine.is_valid()
+    def c(self) -> bool: return len(self.x) > len(NODES) - 2
 """
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(
-    ("step", "claim"), [("pass", "self.mode is IDLE"), ("self.mode.count = 1", "IDLE.count == 0")]
-)
-def test_the_default_of_a_component_is_copied_only_if_it_changes(
-    mc: Callable[..., Any], write: Callable[..., Any], step: str, claim: str
+def test_a_trace_that_has_copies_of_the_members_still_replays(
+    mc: Callable[..., Any], write: Callable[..., Any]
 ) -> None:
-    done = mc("check", write("machine.py", COMPONENT.format(step=step, claim=claim)))
-    assert done.code == 0, done.text
+    path = write("replayed.py", REPLAYED.format(default="[Node('a'), Node('b')]"))
+    report = write("report.json", mc("check --json", path).out)
+    write("replayed.py", REPLAYED.format(default="list(NODES)"))
+    done = mc("replay", path, report)
+    assert done.code == 12, done.text

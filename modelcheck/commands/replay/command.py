@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain, combinations, islice
 from pathlib import Path
+from typing import Final
 
 from modelcheck.commands.replay import cross_replay
 from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options
@@ -36,6 +38,8 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.traces.disabled_actions import explain_refused_step
 
+_MAX_FIELD_SUBSETS: Final = 15
+
 
 @frozen
 class LoadedTrace:
@@ -63,7 +67,7 @@ def load_saved_trace(
     Raises: `SpecError`; `ConfigError` if the report has no such trace (MC307, MC330 to MC337).
     """
     saved, prepared, _ = load_trace_and_spec(spec, parameters, path, name)
-    return _decode_saved_trace(saved, prepared, parameters)
+    return decode_saved_trace(saved, prepared, parameters)
 
 
 def saved_report_target(path: Path, name: str | None) -> str:
@@ -105,13 +109,15 @@ def load_or_cross_replay(
     saved, prepared, file = load_trace_and_spec(spec, parameters, path, name, of_others=True)
     module = prepared.loaded.module
     if saved.spec == module.name and not saved_traces.has_other_history(saved, module):
-        return _decode_saved_trace(saved, prepared, parameters)
+        return decode_saved_trace(saved, prepared, parameters)
 
-    try:
-        return cross_replay.cross_replay(prepared, saved, file.parameters)
-    except SpecError as error:
-        prepared = spec_loading.with_graphs(prepared, spec_loading.graph_cause(file, error))
-    return cross_replay.cross_replay(prepared, saved, file.parameters)
+    attempt = partial(cross_replay.cross_replay, saved=saved, parameters=file.parameters)
+    _, result = spec_loading.with_restarts(prepared, attempt)
+    if result.claim_status is None and spec_loading.sharing_fields(result.spec):
+        # The trace may show the members of a default by their contents, as copies do.
+        _, other = spec_loading.with_restarts(spec_loading.with_copied_members(prepared), attempt)
+        return result if other.claim_status is None else other
+    return result
 
 
 def load_trace_and_spec(
@@ -151,9 +157,10 @@ def load_trace_and_spec(
     return read(saved.spec, name, prepared.loaded.module.claim_names()), prepared, file
 
 
-def _decode_saved_trace(
+def decode_saved_trace(
     saved: SavedTrace, prepared: PreparedSpec, parameters: RawParameters
 ) -> LoadedTrace:
+    """Return the trace, with the spec in the mode that replays it.  Raises: `ConfigError`."""
     module = prepared.loaded.module
     changes = _changed_parameters(saved, parameters)
     notes = tuple(_change_notes(saved, changes, prepared))
@@ -173,7 +180,7 @@ def _decode_saved_trace(
 
 
 def _for_replay(spec: PreparedSpec, trace: Trace) -> PreparedSpec:
-    """Return the spec with object graphs for states if the trace needs them, or else as it is."""
+    """Return the spec in the mode of the Python tier that accepts the most steps of a trace."""
     if spec.loaded.description is None:
         return spec
 
@@ -181,17 +188,31 @@ def _for_replay(spec: PreparedSpec, trace: Trace) -> PreparedSpec:
         result = replay_on_model(spec_model(candidate.program), trace)
         return result.step if isinstance(result, RejectedStep) else len(trace.steps)
 
-    try:
-        with_trees = accepted_steps(spec)
-    except SpecError as error:
-        return spec_loading.with_graphs(spec, spec_loading.graph_cause(spec.loaded.file, error))
-    if with_trees < len(trace.steps):
-        # The search may have needed graphs only elsewhere.  They show shared objects differently.
+    best, most = spec_loading.with_restarts(spec, accepted_steps)
+    for file in _other_modes(best):
+        if most == len(trace.steps):
+            break
         with suppress(SpecError):
-            graphs = spec_loading.with_graphs(spec, Diagnostic())
-            if accepted_steps(graphs) > with_trees:
-                return graphs
-    return spec
+            other, count = spec_loading.with_restarts(
+                spec_loading.with_file(spec, file), accepted_steps
+            )
+            if count > most:
+                best, most = other, count
+    return best
+
+
+def _other_modes(spec: PreparedSpec) -> Iterator[LoadedFile]:
+    """Yield the modes that the search may have needed only outside a trace.
+
+    They show objects differently.  Releases up to 0.5.0 copied the members in all fields.
+    """
+    file, fields = spec.loaded.file, spec_loading.sharing_fields(spec)
+    yield replace(file, graph_cause=Diagnostic())
+    subsets = (combinations(fields, size) for size in range(len(fields), 0, -1))
+    for copied in islice(chain.from_iterable(subsets), _MAX_FIELD_SUBSETS):
+        for cause in None, Diagnostic():
+            all_copied = frozenset(copied).union(file.copied_fields or ())
+            yield replace(file, copied_fields=all_copied, graph_cause=cause)
 
 
 def _changed_parameters(saved: SavedTrace, parameters: RawParameters) -> tuple[str, str] | None:
@@ -252,14 +273,10 @@ def find_trace(
 
     def search(options: Options) -> Result:
         nonlocal prepared
-        try:
-            return attempt(options)
-        except SpecError as error:
-            cause = spec_loading.graph_cause(prepared.loaded.file, error)
-        prepared = spec_loading.with_graphs(prepared, cause)
-        return attempt(options)
+        prepared, result = spec_loading.with_restarts(prepared, partial(attempt, options))
+        return result
 
-    def attempt(options: Options) -> Result:
+    def attempt(options: Options, prepared: PreparedSpec) -> Result:
         if hunt_seed is not None:
             from modelcheck.runner.hunt.driver import run_hunt  # slow to load
 

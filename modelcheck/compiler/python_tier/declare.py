@@ -44,6 +44,7 @@ from modelcheck.ir.temporal import FairnessConstraint, Junction, Temporal
 from modelcheck.ir.types import SortType, Type
 from modelcheck.ir.values import Value
 from modelcheck.lang import Symmetric, happened, old
+from modelcheck.lang.defaults import MemberSharing
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import rules
@@ -178,12 +179,17 @@ class _Declarer:
         )
         external, control = self.loaded.executed.external, self.caches.control
         elsewhere = [*filter(None, map(self.loaded.user_module, external))]
+        observations = find_observations(self.modules, elsewhere, self.installed, self.root)
+        copied, sharing = self.loaded.copied_fields, None
+        # A refinement compares the states of two specs, so both must have copies.
+        if copied is not None and not (is_refined or refinements):
+            sharing = MemberSharing(copied, observations.compares_identities)
         description = SpecDescription(
             self.root,
             self.descriptions[init.name],
             tuple(self.descriptions[action.name] for action in actions),
             self.descriptions,
-            find_observations(self.modules, elsewhere, self.installed, self.root),
+            observations,
             control,
             self.caches,
             (*(file.namespace for file in self.modules), *external.values()),
@@ -196,6 +202,7 @@ class _Declarer:
             },
             is_abstract=is_refined,
             graph_cause=None if is_refined else self.loaded.graph_cause,
+            member_sharing=sharing,
             has_reordered_constants=control.saw_set_order or control.saw_map_order,
         )
         judged = (method for method in methods if method.traits.purpose is not Purpose.EXECUTE)

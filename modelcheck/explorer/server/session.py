@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 from random import Random
 from typing import Final, assert_never
 
-from modelcheck.commands.replay.command import load_trace_and_spec
+from modelcheck.commands.replay.command import decode_saved_trace, load_trace_and_spec
 from modelcheck.explorer.goals import find_path
 from modelcheck.explorer.marks import Mark, mark_steps
 from modelcheck.explorer.page_view import PageRenderer
@@ -29,7 +30,7 @@ from modelcheck.loader.import_hooks import observe_imports
 from modelcheck.report.errors import NoResult
 from modelcheck.report.json_report import binding_json
 from modelcheck.report.saved_traces import changed_parameters
-from modelcheck.runner.spec_loading import read_diagnostic_sources
+from modelcheck.runner.spec_loading import read_diagnostic_sources, sharing_fields
 from modelcheck.source.diagnostic import ConfigError, ModelcheckError, SpecError
 from modelcheck.source.quoting import escape_controls_multiline
 from modelcheck.source.render import render_diagnostics
@@ -203,6 +204,9 @@ def _load_stepper(request: protocol.ExploreRequest) -> Stepper:
     saved, prepared, _ = load_trace_and_spec(
         request.spec, request.parameters, file.path, file.name, of_others=True, text=file.text
     )
+    if sharing_fields(prepared):  # The trace may have copies of a default's members instead.
+        with suppress(ConfigError):
+            prepared = decode_saved_trace(saved, prepared, request.parameters).spec
     return make_stepper(prepared, saved.name)
 
 

@@ -305,6 +305,7 @@ class ClaimGuard:
         views = [instance for instance in self._views(view) if self._changed_fields(instance)]
         if not views:
             return
+        instances.monitor.check_members()  # first, since a rejection would leave them changed
         field = self._mutated_field(views)
         for instance in views:
             instances.reset(instance)

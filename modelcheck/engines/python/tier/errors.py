@@ -50,6 +50,8 @@ class GlobalMutation(Diagnostic):
 
     step: str
     what: str
+    sharing_fields: frozenset[str] = frozenset()
+    """The fields whose defaults have the changed object, and may get copies of it instead."""
 
 
 class ClaimMutation(Diagnostic):
@@ -178,6 +180,22 @@ class UndoneClaimMutation(Diagnostic):
     help_template = "if later steps should see the change, make the call in an action"
 
     claim: str
+    field: str
+
+
+class CopiedMembers(Diagnostic):
+    """A step changes a member of a field's default, so the field has copies of the members."""
+
+    code = "MC413"
+    severity = "warning"
+    message_template = (
+        "the members of the default of `{field}` are changed, so the field has copies of them"
+    )
+    help_template = (
+        "if no code needs them to be the originals, wrap the default in `copy.deepcopy`;"
+        " otherwise create the objects in `@init`, and reach them only through fields"
+    )
+
     field: str
 
 

@@ -229,6 +229,7 @@ class MethodRunner:
         except (SpecError, ComparedValue, HeldReference):
             # Each of these may restart the search in a more general mode, with the libraries still
             # imported: `test_a_restart_forgets_the_changes_to_a_library`.
+            self.instances.monitor.check_members()
             library.restore()
             raise
         finally:

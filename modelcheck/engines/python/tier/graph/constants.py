@@ -13,7 +13,8 @@ Fewer objects are constants while the default of a field is copied for a new ins
     x = [NOBODY]        constant    any other global
 
 A member that code also reaches by another way, such as its own name, is a *sentinel*.  It may be
-compared with `is`, so it is never taken over.  `lang/defaults.py` has further cases.
+compared with `is`, so it is never taken over.  Nor is a member that `find_members` shares, until
+a step changes it.
 
 The tests are `test_object_graphs.py` and `test_library_state.py` in `tests/verdicts/`.
 """

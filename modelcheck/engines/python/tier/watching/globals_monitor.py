@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, NoReturn
 
-from modelcheck.engines.python.tier.errors import Unfreezable
+from modelcheck.engines.python.tier.errors import CopiedMembers, GlobalMutation, Unfreezable
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.order import class_of
@@ -40,6 +40,7 @@ from modelcheck.semantics.interpreter.environment import (
     PRESUMES_VALUES,
     ComparedValue,
 )
+from modelcheck.source.diagnostic import SpecError
 
 
 class _WatchedResult(NamedTuple):
@@ -87,6 +88,9 @@ class GlobalsMonitor:
         """The name of what it has found, until `end_run` reports that."""
         self._identity_guard = _IdentityGuard()
         self._subscribe(description)
+        if (sharing := description.member_sharing) and sharing.copied_fields:
+            warning = CopiedMembers(min(sharing.copied_fields), span=description.init.span)
+            description.warnings[warning.code] = warning
 
     def _subscribe(self, description: SpecDescription) -> None:
         """Register the callbacks.  They are independent of each other, and are never removed."""
@@ -110,6 +114,7 @@ class GlobalsMonitor:
         """Return the name of something that the run has changed, if it has."""
         if self._identity_guard.has_raised:  # A bare `except` has caught it.
             raise ComparedValue
+        self.check_members()
         name = self._changed_constant()
         # After a change, the groups stay active, so that `changed` and `restore` still cover them.
         if name is None and len(self._active) > 1:  # Stop watching the cached values.
@@ -123,6 +128,17 @@ class GlobalsMonitor:
         if name is None:
             self._library.rewind_if_audited()  # All runs of an audit start from the same contents.
         return name
+
+    def check_members(self) -> None:
+        """Raise the `SpecError` that starts again with copies, if a shared member has changed."""
+        members = self._snapshot.members
+        if fields := [name for name in members if members[name].have_changed()]:
+            self.restore()
+            for name in fields:
+                members[name].restore()
+            what, span = f"a member of the default of `{min(fields)}`", self._description.init.span
+            spec = self._description.root.cls.__name__
+            raise SpecError(GlobalMutation(spec, what, frozenset(fields), span=span))
 
     def changed(self) -> str | None:
         """Return the name of a change that has not been absorbed, if there is one."""

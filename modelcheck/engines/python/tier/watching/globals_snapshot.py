@@ -52,7 +52,8 @@ from modelcheck.engines.python.tier.watching.object_watcher import (
     variables,
 )
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies, is_special
-from modelcheck.lang.defaults import find_sentinels, named_globals
+from modelcheck.engines.python.tier.watching.shared_members import SharedMembers
+from modelcheck.lang.defaults import find_members, find_sentinels, named_globals
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.profilers import profiling
@@ -247,9 +248,16 @@ class GlobalsSnapshot:
 
         # What is derived from the searches
         root = description.root
+        fields = {*root.fields, *root.components}
         with description.import_scope:
-            self.sentinels = find_sentinels(root.cls, {*root.fields, *root.components})
-        """The pinned objects that keep their identity even within the default of a field."""
+            self.sentinels = find_sentinels(root.cls, fields)
+            """The objects that keep their identity even within the default of a field."""
+            members = find_members(root.cls, fields, self.sentinels, description.member_sharing)
+        self.members: dict[str, SharedMembers] = {}
+        """For each field, those of them that it shares only until a run changes one."""
+        for field, objects in members.items():
+            self.members[field] = SharedMembers(objects.values())
+            self.sentinels |= objects
         self._pinner = _ConstantPinner(description, self._children, self.constants, pin)
         self._pinner.add_roots(*self.sentinels.values())
         self.held = self._pinner.held
