@@ -34,7 +34,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
 from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.spec_loading import PreparedSpec, sharing_fields
 from modelcheck.runner.speculation import with_presumed_copies
 from modelcheck.semantics.results.verdict import Limits, Result, Statistics
 from modelcheck.semantics.saved_references import saves_references
@@ -66,6 +66,8 @@ def allow_for_python_tier(
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
         change = "needs fewer states" if is_on_tier else "compiles to other counts"
+        if sharing_fields(spec):
+            change = "keeps the members of its defaults, and has other counts"
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
     if is_on_tier:  # It has gained no vacuity checks.
         return expected, notes
@@ -141,8 +143,9 @@ def _has_counts_of_tier(
     recorded, current = expected.distinct or 0, result.statistics.distinct
     # The tier usually has more states, since it also stores orders and sharing.  It can have fewer
     # if a process saves a reference: it merges equal objects that compiled code tells apart by key.
+    # Up to 0.5.0, it also merged the equal members of a default, by copying them.
     may_explain = current < recorded or (
-        0 < recorded < current and saves_references(spec.loaded.module)
+        0 < recorded < current and (saves_references(spec.loaded.module) or sharing_fields(spec))
     )
     if result.cutoff is not None or not may_explain:
         return False
@@ -184,8 +187,9 @@ def _declare_on_tier(spec: PreparedSpec) -> PreparedSpec:
     reason = OrderDependentList("a dict", span=loaded.module.span)
     # Releases up to 0.4.0 assume the worst of installed packages instead of reading them, and it is
     # their counts that must be reproduced.
-    copying = replace(loaded.file, copied_fields=None)  # as those releases do
-    declared = declare(copying, loaded.module.name, (reason,), reads_packages=False)
+    copying = replace(loaded.file, copied_fields=None)
+    reads_packages = bool(sharing_fields(spec))  # The counts of such a spec change after 0.5.0.
+    declared = declare(copying, loaded.module.name, (reason,), reads_packages=reads_packages)
     # An accelerator is compiled from the file without the tier's instrumentation.  A spec on the
     # tier keeps that in `order_dependent_file`, which is `None` if it has any other reason.
     file = loaded.order_dependent_file if loaded.reasons else loaded.file

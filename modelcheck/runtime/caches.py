@@ -76,6 +76,8 @@ class CacheMonitor:
         self.control = control
         self._listeners: list[Callable[[CacheEntry], None]] = []
         self._constant_ids: list[Container[int]] = []
+        self.presumed_constants: set[int] = set()
+        """The `id`s of the constants that may be changed, since the search then starts again."""
 
     def subscribe(
         self, listener: Callable[[CacheEntry], None], constant_ids: Container[int]
@@ -115,6 +117,8 @@ class CacheMonitor:
         An *interned* object is a deeply immutable one that all states share. `control.keys` has the
         `id`s of those.
         """
+        if id(obj) in self.presumed_constants:
+            return False
         return any(id(obj) in ids for ids in (self.control.keys, *self._constant_ids))
 
     def use(self, entry: CacheEntry) -> PyObject:

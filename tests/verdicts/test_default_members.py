@@ -12,11 +12,14 @@ from support.python_tier import PRELUDE, spec_with
 
 LIBRARY: Final = """
 from dataclasses import dataclass
+from functools import cached_property
 from typing import NamedTuple
 class State:
     def __init__(self, name): self.name, self.is_up, self.edges = name, False, {"go": 1}
     def target(self): return self.edges["go"]
     def add_edge(self, name): self.edges[name] = 0
+    @cached_property
+    def log(self): return []
     def start(self): self.is_up = True
 class Box:
     def __init__(self, items): self.items = items
@@ -107,6 +110,7 @@ def test_members_that_no_step_changes_keep_their_identity(
         ("self.x[0].seen = True", "self.x[0].seen"),
         ("self.x[0].start()", "all(a is b or a in STATES for a in STATES for b in STATES)"),
         ("self.x[0].is_up = 0", "self.x[0].is_up is not first().is_up"),
+        ("self.x[0].log.append(1)", "self.x[0].log"),
         ("setattr(self.x[0], 'is_up', True)", "self.x[0].is_up"),
     ],
 )
@@ -126,7 +130,7 @@ def test_a_change_to_other_members_costs_no_identity(check: Callable[..., Any]) 
 @pytest.mark.thorough
 def test_copied_members_get_a_warning_and_no_refusal(check: Callable[..., Any]) -> None:
     done = check("x = list(STATES)", "self.x[0].start()", "self.x[0] is first() is None", "spec")
-    assert (done.code, "MC413" in done.out) == (0, True), done.text
+    assert (done.code, "MC413" in done.text) == (0, True), done.text
 
 
 @pytest.mark.thorough
@@ -163,4 +167,20 @@ def test_a_trace_that_has_copies_of_the_members_still_replays(
     report = write("report.json", mc("check --json", path).out)
     write("replayed.py", REPLAYED.format(default="list(NODES)"))
     done = mc("replay", path, report)
-    assert done.code == 12, done.text
+    assert done.out.startswith("allowed"), done.text
+
+
+@pytest.mark.thorough
+def test_a_manifest_with_the_counts_of_copies_still_passes(
+    mc: Callable[..., Any], write: Callable[..., Any]
+) -> None:
+    """Copies of two equal members are one state in either order; the members themselves are two."""
+    text = PRELUDE + "class Node: pass\nNODES = [Node(), Node()]\n"
+    text += spec_with(
+        "pass", "self.x.reverse()", "x = DEFAULT;;@invariant;;def c(self): return bool(NODES)"
+    )
+    path = write("counted.py", text.replace("DEFAULT", "[Node(), Node()]"))
+    assert mc("gate --write --yes", path).code == 0
+    write("counted.py", text.replace("DEFAULT", "list(NODES)"))
+    done = mc("gate", path)
+    assert (done.code, "has other counts" in " ".join(done.text.split())) == (0, True), done.text

@@ -53,7 +53,7 @@ from modelcheck.engines.python.tier.watching.object_watcher import (
 )
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies, is_special
 from modelcheck.engines.python.tier.watching.shared_members import SharedMembers
-from modelcheck.lang.defaults import find_members, find_sentinels, named_globals
+from modelcheck.lang.defaults import find_members, find_sentinels, named_globals, parts_of
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.profilers import profiling
@@ -258,6 +258,7 @@ class GlobalsSnapshot:
         for field, objects in members.items():
             self.members[field] = SharedMembers(objects.values())
             self.sentinels |= objects
+            description.caches.presumed_constants.update(map(id, parts_of(objects.values())))
         self._pinner = _ConstantPinner(description, self._children, self.constants, pin)
         self._pinner.add_roots(*self.sentinels.values())
         self.held = self._pinner.held
