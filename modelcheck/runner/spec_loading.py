@@ -25,7 +25,6 @@ from modelcheck.compiler.tiers import (
 from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
-from modelcheck.lang.defaults import find_members, find_sentinels
 from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.loading import RepeatedParameter
 from modelcheck.loader.parameter_overrides import format_override, index_overrides
@@ -439,12 +438,8 @@ def with_copied_members(spec: PreparedSpec) -> PreparedSpec:
 
 def sharing_fields(spec: PreparedSpec) -> list[str]:
     """Return the fields that share members of their defaults with the globals or each other."""
-    if (description := spec.loaded.description) is None:
-        return []
-    cls, fields = description.root.cls, {*description.root.fields, *description.root.components}
-    with description.import_scope:
-        sentinels = find_sentinels(cls, fields)
-        return sorted(find_members(cls, fields, sentinels, description.member_sharing))
+    description = spec.loaded.description
+    return sorted(description.shared_members) if description else []
 
 
 def _with_options_of(original: LoadedFile, file: LoadedFile) -> LoadedFile:

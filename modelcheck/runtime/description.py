@@ -12,7 +12,7 @@ from math import ceil, floor, inf
 from numbers import Number
 from typing import Final, NamedTuple
 
-from modelcheck.lang.defaults import MemberSharing
+from modelcheck.lang.defaults import MemberSharing, find_members, find_sentinels
 from modelcheck.lang.lazy_annotations import raw_annotations
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
@@ -294,6 +294,22 @@ class SpecDescription:
     """What the engine has warned of while it ran the spec, by code."""
     engine_cache: dict[type, PyObject] = field(default_factory=dict[type, PyObject], repr=False)
     """Keeps the engine's tables, so that all its users agree on the ids of values."""
+
+    @cached_property
+    def sentinels(self) -> Mapping[int, PyObject]:
+        """The parts of the defaults that always keep their identity, by `id`."""
+        with self.import_scope:
+            return find_sentinels(self.root.cls, {*self.root.fields, *self.root.components})
+
+    @cached_property
+    def shared_members(self) -> Mapping[str, Mapping[int, PyObject]]:
+        """For each field, the parts of its default that keep theirs until a step changes one.
+
+        The engine reads both before any step runs, since the class leads to its objects afterwards.
+        """
+        fields = {*self.root.fields, *self.root.components}
+        with self.import_scope:
+            return find_members(self.root.cls, fields, self.sentinels, self.member_sharing)
 
     def order_mask(self, cls: type, attribute: str) -> int:
         """Return the order mask of an attribute of an instance of `cls`."""

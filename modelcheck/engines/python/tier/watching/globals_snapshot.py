@@ -53,7 +53,7 @@ from modelcheck.engines.python.tier.watching.object_watcher import (
 )
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies, is_special
 from modelcheck.engines.python.tier.watching.shared_members import SharedMembers
-from modelcheck.lang.defaults import find_members, find_sentinels, named_globals, parts_of
+from modelcheck.lang.defaults import named_globals, parts_of
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.profilers import profiling
@@ -247,15 +247,11 @@ class GlobalsSnapshot:
         """The objects that the second search has met, by `id`, which this keeps unique."""
 
         # What is derived from the searches
-        root = description.root
-        fields = {*root.fields, *root.components}
-        with description.import_scope:
-            self.sentinels = find_sentinels(root.cls, fields)
-            """The objects that keep their identity even within the default of a field."""
-            members = find_members(root.cls, fields, self.sentinels, description.member_sharing)
+        self.sentinels = dict(description.sentinels)
+        """The objects that keep their identity even within the default of a field."""
         self.members: dict[str, SharedMembers] = {}
         """For each field, those of them that it shares only until a run changes one."""
-        for field, objects in members.items():
+        for field, objects in description.shared_members.items():
             self.members[field] = SharedMembers(objects.values())
             self.sentinels |= objects
             description.caches.presumed_constants.update(map(id, parts_of(objects.values())))
