@@ -213,11 +213,12 @@ def _is_opaque_class(cls: type) -> bool:
 
 def _can_be_restored(obj: object) -> bool:
     """Return whether `obj` is constant, or a change to it can be seen and undone."""
+    if is_a(obj, _CODE):
+        return not _is_closure(obj)
     cls = type(obj)
     is_value = cls.__hash__ is not None and cls.__eq__ is not object.__eq__  # such as a `Decimal`
-    is_known = is_a(obj, (*MUTABLE_COLLECTIONS, *_CODE, *_SINGLETONS)) or cls is object
-    is_constant = is_value or cls.__module__ == "logging"
-    return (is_constant or is_known or is_plain_instance(obj)) and not _is_closure(obj)
+    is_known = is_a(obj, (*MUTABLE_COLLECTIONS, *_SINGLETONS)) or cls is object
+    return is_value or is_known or cls.__module__ == "logging" or is_plain_instance(obj)
 
 
 def _seen_by_code(
