@@ -34,7 +34,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
 from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.runner.spec_loading import PreparedSpec, sharing_fields
 from modelcheck.runner.speculation import with_presumed_copies
 from modelcheck.semantics.results.verdict import Limits, Result, Statistics
 from modelcheck.semantics.saved_references import saves_references
@@ -68,6 +68,8 @@ def allow_for_python_tier(
         expected = _with_counts(expected, actual.unreduced.statistics)
         direction = "more" if has_grown else "fewer"
         change = f"needs {direction} states" if is_on_tier else "compiles to other counts"
+        if sharing_fields(spec):
+            change = "keeps the members of its defaults, and has other counts"
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
     if is_on_tier:  # It has gained no vacuity checks.
         return expected, notes
@@ -143,7 +145,8 @@ def _has_counts_of_tier(
     recorded, current = expected.distinct or 0, result.statistics.distinct
     # The tier usually has more states, since it also stores orders and sharing.  It can have fewer
     # if a process saves a reference: it merges equal objects that compiled code tells apart by key.
-    # A spec that is still on the tier gains states if a module that it imports late may use `is`.
+    # A spec that is still on the tier gains states if a module that it imports late may use `is`,
+    # or if a default has equal members, which releases up to 0.5.0 merged by copying them.
     may_have_grown = bool(spec.loaded.reasons) or saves_references(spec.loaded.module)
     may_explain = current < recorded or (0 < recorded < current and may_have_grown)
     if result.cutoff is not None or not may_explain:
@@ -192,10 +195,11 @@ def _declare_on_tier(spec: PreparedSpec, *, has_grown: bool) -> PreparedSpec:
     loaded = spec.loaded
     reason = OrderDependentList("a dict", span=loaded.module.span)
     # Releases up to 0.4.0 assume the worst of installed packages instead of reading them, and it is
-    # their counts that must be reproduced.  Only a later one can have counted fewer on the tier.
-    reads_packages = has_grown and bool(loaded.reasons)
+    # their counts that must be reproduced.  Only a later one can have counted fewer on the tier, or
+    # have differed by copying the members of defaults.
+    reads_packages = (has_grown and bool(loaded.reasons)) or bool(sharing_fields(spec))
     declared = declare(
-        loaded.file,
+        replace(loaded.file, copied_fields=None),
         loaded.module.name,
         (reason,),
         reads_packages=reads_packages,
