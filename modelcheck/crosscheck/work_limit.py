@@ -33,11 +33,12 @@ class WorkMeter:
 
     def __init__(self) -> None:
         self.work, self._max_work = 0, inf  # the module itself may take any time
+        self.allowance = _MAX_CALL_WORK
 
     def start_call(self) -> None:
         """Give the next call its allowance."""
         self.work += 10
-        self._max_work = self.work + _MAX_CALL_WORK
+        self._max_work = self.work + self.allowance
 
     def instrument(self, file: SpecFile) -> SpecFile:
         """Return the file, with its loops counted by this meter."""

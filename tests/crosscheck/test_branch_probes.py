@@ -10,14 +10,14 @@ from typing import Any, Final
 import pytest
 from support.documents.json_schema import strict_validator
 
-from modelcheck.proofs.prove.explicit import branch_probes, live_walk
+from modelcheck.proofs.prove.explicit import branch_probes, counterexamples, live_walk
 from modelcheck.semantics.interpreter.environment import Misspeculation
 
 pytestmark = pytest.mark.thorough_except("test_a_fault_behind_a_threshold_withdraws_the_proof")
 
 HEAD: Final = """\
 from collections import deque
-from typing import Annotated
+from typing import Annotated, Literal, TypedDict
 from annotated_types import Interval
 from modelcheck import Component, Spec, Symmetric, action, final, init, invariant, oneof, require
 LOST = 0
@@ -289,3 +289,128 @@ def test_code_without_a_limit_on_its_loops_gets_no_constructed_state(
     done = mc("prove --json", write("s.py", text))
     assert done.code == 0
     assert "probes" not in done.json["cross_check"]
+
+
+DRAIN: Final = """
+class Worker(Symmetric, size=2): ...
+class Queue(Spec):
+    mode: int = 0
+    tags: set[Annotated[int, Interval(ge=0, le=3)]] = set()
+    label: Literal["a", "b"] = "a"
+    queue: list[Worker] = []
+    @action
+    def add(self, worker: Worker) -> None:
+        require(len(self.queue) < 2)
+        self.queue.append(worker)
+    @action
+    def drain(self) -> None:
+        if self.mode == 2:
+            {before}
+        while self.queue:
+            self.queue.pop()
+        if self.mode == 2:
+            {after}
+    @invariant
+    def claim(self) -> bool:
+        return self.mode == 0
+"""
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("self.tags.add(self.mode + 9)", "self.tags.discard(self.mode + 9)"),
+        ("self.label = 'c'", "self.label = 'a'"),
+        ("self.tags.add(self.mode + 9)", "self.queue.pop()"),
+    ],
+    ids=["integer", "string", "exception"],
+)
+def test_bounds_may_be_left_between_the_iterations_of_an_unreachable_step(
+    mc, write, before: str, after: str
+) -> None:
+    text = HEAD.format(jobs=0) + DRAIN.format(before=before, after=after)
+    assert mc("prove --for-all Worker", write("drain.py", text)).code == 0
+
+
+@pytest.mark.usefixtures("miscompiled")
+def test_a_fault_after_a_split_loop_withdraws_the_proof(mc, write) -> None:
+    text = HEAD.format(jobs=0) + DRAIN.format(before="pass", after="self.mode -= LOST")
+    done = mc("prove --json --for-all Worker", write("drain.py", text))
+    assert done.json["cross_check"]["disagreement"]["constructed"]
+
+
+def test_a_global_of_the_spec_does_not_replace_a_hook(mc, write) -> None:
+    text = server(jobs=0) + "__test__ = False\n"  # tells pytest to skip the file
+    assert mc("prove", write("server.py", text)).code == 0
+
+
+@pytest.mark.usefixtures("miscompiled")
+def test_a_state_with_a_typed_dict_is_constructed(mc, write) -> None:
+    flags = "class Flags(TypedDict):\n    up: bool\nclass Worker"
+    text = server(jobs=99).replace("class Worker", flags)
+    text = text.replace("    served:", "    flags: Flags = {'up': True}\n    served:")
+    done = mc("prove --json", write("server.py", text))
+    assert done.json["cross_check"]["disagreement"]["constructed"]
+
+
+LOOP: Final = """
+class Worker(Symmetric, size=2): ...
+class Log(Spec):
+    rounds: int = 0
+    log: list[Worker] = []
+    @action
+    def step(self, worker: Worker) -> None:
+        self.log = [worker]
+        for _ in range(self.rounds):
+            {body}
+        if self.rounds == {rounds}:
+            self.log = []
+    @invariant
+    def claim(self) -> bool:
+        return self.rounds == 0
+"""
+
+
+@pytest.mark.parametrize(
+    ("body", "rounds"),
+    [
+        ("self.log = self.log + self.log", 16),
+        ("self.log += self.log", 16),
+        ("self.log.extend(self.log)", 16),
+        ("self.log = [oneof(Worker)] if self.log else []", 5000),
+    ],
+    ids=["assigned", "augmented", "extended", "long"],
+)
+def test_a_call_is_abandoned_if_it_grows_too_large_or_long(
+    mc, write, monkeypatch: pytest.MonkeyPatch, body: str, rounds: int
+) -> None:
+    call, completed = branch_probes.ConstructedSteps.call, list[int]()
+
+    def record(*arguments: Any) -> Any:
+        probe = call(*arguments)
+        completed.append(probe.before[0])
+        return probe
+
+    monkeypatch.setattr(branch_probes.ConstructedSteps, "call", record)
+    text = HEAD.format(jobs=0) + LOOP.format(body=body, rounds=rounds)
+    assert mc("prove --for-all Worker", write("log.py", text)).code == 0
+    assert max(completed) < rounds
+
+
+def test_a_parameter_grows_less_if_the_state_grows_with_its_square(
+    mc, write, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    load = counterexamples.try_instantiate_spec
+    sizes: list[int] = []
+
+    def record(spec: Any, values: Any) -> Any:
+        sizes.append(values["JOBS"])
+        return load(spec, values) if values["JOBS"] < 100 else None
+
+    monkeypatch.setattr(counterexamples, "try_instantiate_spec", record)
+    mesh = "{i: {j: 0 for j in range(JOBS)} for i in range(JOBS)}"
+    text = server("if self.served == 500: pass").replace(
+        "    served:", f"    mesh: dict[int, dict[int, int]] = {mesh}\n    served:"
+    )
+    assert mc("prove --for-all JOBS", write("server.py", text)).code == 0
+    assert max(sizes) < 100

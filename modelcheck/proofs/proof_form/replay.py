@@ -64,6 +64,18 @@ class OriginalSteps:
         answers = [self._encoding.admits_step(*fragment) for fragment in fragments]
         return False if False in answers else None if None in answers else True
 
+    def may_fail_midway(self, before: State, step: Step) -> bool:
+        """Return whether the formulas may let a fragment raise, or leave the bounds for the next.
+
+        CPython checks neither a limit of the encoding, nor any bound within a step.
+        """
+        encoding = self._encoding
+        return any(
+            not encoding.admits_state(cast("State", source))
+            or encoding.admits_step(source, replace(own, state=None, error="a limit")) is not False
+            for source, own in fragment_steps(self._form, before, step)
+        )
+
     def admits_value(
         self, before: State | None, step: Step, claim: Claim, binding: Binding, /, *, value: bool
     ) -> bool | None:

@@ -44,6 +44,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
+from modelcheck.ir.values import walk_value
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, stop_reason
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.concrete_steps import ConcreteSteps, Encoding
@@ -97,6 +98,8 @@ _STEPS_PER_ELEMENT: Final = 5
 _MAX_BINDINGS: Final = 8
 _MAX_CONSTRAINT_BINDINGS: Final = 256
 _MAX_PROBED_INTEGER: Final = 1000
+_MAX_PROBED_PARTS: Final = 3000
+"""The size of a state up to which integer parameters grow, if it grew in proportion to them."""
 _SIZING_EFFORT: Final = 2_000_000
 """z3's budget for a query about sizes.  Only nonlinear assumptions can need so much."""
 
@@ -265,7 +268,7 @@ def _probe_branches(
     assumed, terms = _symbolic_parameters(formulas[0])
     sorts = sorts_among(spec.loaded.module, tuple(terms))
     reached = {name: max(each.model.sizes[name] for each in walked) for name in terms}
-    size = min(2 * probes.unreached_constant(), _MAX_PROBED_INTEGER)
+    size = min(2 * probes.unreached_constant(), _integer_limit(walked[-1]))
     larger = {name: size for name in terms if name not in sorts and reached[name] < size}
     if not larger:
         return
@@ -275,6 +278,15 @@ def _probe_branches(
     is_larger = any(sizes[name] > reached[name] for name in larger)
     if is_larger and (model := _load_model(spec, sizes, 0, is_large=True)):
         probes.run(model.spec, model.sizes, _encodings(formulas, model, ()), ())
+
+
+def _integer_limit(largest: _WalkedModel) -> int:
+    """Return how far parameters may grow: a state may have an entry for each pair in `range(N)`."""
+    if not largest.steps:
+        return 0
+    parts = len([*walk_value(largest.steps[0].before)])
+    size = max(largest.model.sizes.values(), default=0)
+    return min(_MAX_PROBED_INTEGER, size * _MAX_PROBED_PARTS // parts)
 
 
 def _encodings(

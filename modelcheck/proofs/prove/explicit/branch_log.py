@@ -7,6 +7,7 @@ if both arms of `if self.served == 50` get the same wrong code, the condition is
 from __future__ import annotations
 
 import ast
+import sys
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto
@@ -31,6 +32,8 @@ _CONFIGURATION_METHODS: Final = frozenset(
 _MAX_OPERANDS: Final = 8
 _MAX_SIZE: Final = 20_000
 """The largest range, exponent or repetition: CPython computes these without a loop to count."""
+_MAX_BYTES: Final = 2**16
+"""The largest object that is stored or passed on: a loop may double a list in each iteration."""
 _TEST_WORK: Final = 10
 
 
@@ -98,10 +101,15 @@ class BranchLog:
         def execute(
             rewrite: Callable[[ast.Module], ast.Module], hooks: Namespace
         ) -> Sequence[Namespace]:
-            own = {"__test__": self._test, "__operand__": self._operand, "__size__": _limit_size}
+            own = {
+                "__outcome__": self._test,
+                "__operand__": self._operand,
+                "__size__": _limit_size,
+                "__stored__": _limit_bytes,
+            }
             visit = _Instrumenter(self._sites, self._settings).visit
             namespaces = file.execute(lambda tree: rewrite(visit(tree)), {**hooks, **own})
-            if "__test__" not in namespaces[0]:
+            if "__outcome__" not in namespaces[0]:
                 raise Undecidable  # It can be executed only once, so nothing would limit its loops.
             return namespaces
 
@@ -132,6 +140,12 @@ def _integers(value: PyObject) -> list[int]:
 
 def _limit_size(value: PyObject) -> PyObject:
     if type(value) is int and abs(value) > _MAX_SIZE:
+        raise Undecidable
+    return value
+
+
+def _limit_bytes(value: PyObject) -> PyObject:
+    if sys.getsizeof(value) > _MAX_BYTES:
         raise Undecidable
     return value
 
@@ -194,7 +208,7 @@ class _Instrumenter(ast.NodeTransformer):
             test.left, *test.comparators = (_hook("__operand__", x, index) for x in operands)
         else:
             test = self.visit(test)
-        return _hook("__test__", test, index)
+        return _hook("__outcome__", test, index)
 
     def _visit_definition(self, node: ast.FunctionDef | ast.ClassDef) -> ast.AST:
         if node.name not in _CONFIGURATION_METHODS:
@@ -214,8 +228,14 @@ class _Instrumenter(ast.NodeTransformer):
         node.test = self._record(test, kind)
         return node
 
+    def _visit_assignment(self, node: ast.Assign | ast.AugAssign | ast.NamedExpr) -> ast.AST:
+        self.generic_visit(node)
+        node.value = _hook("__stored__", node.value)
+        return node
+
     visit_FunctionDef = visit_ClassDef = _visit_definition  # noqa: N815  # the names of `ast`
     visit_If = visit_IfExp = visit_While = _visit_conditional  # noqa: N815
+    visit_Assign = visit_AugAssign = visit_NamedExpr = _visit_assignment  # noqa: N815
 
     def visit_comprehension(self, node: ast.comprehension) -> ast.AST:
         node.iter = self.visit(node.iter)
@@ -235,11 +255,11 @@ class _Instrumenter(ast.NodeTransformer):
             marks = [
                 _hook("__operand__", node.subject, index),
                 _hook("__operand__", _at(node, ast.Tuple(literals, ast.Load())), index),
-                _hook("__test__", _at(node, ast.Constant(False)), index),
+                _hook("__outcome__", _at(node, ast.Constant(False)), index),
             ]
             row = _at(node, ast.Tuple(marks, ast.Load()))
             node.subject = _at(node, ast.Subscript(row, _at(node, ast.Constant(0)), ast.Load()))
-            taken = _hook("__test__", _at(node, ast.Constant(True)), index)
+            taken = _hook("__outcome__", _at(node, ast.Constant(True)), index)
             case.body.insert(0, ast.copy_location(ast.Expr(taken), node))
         return node
 
@@ -248,11 +268,11 @@ class _Instrumenter(ast.NodeTransformer):
         if name == "require" and node.args:
             self._guards.update(_conjuncts(node.args[0]))
         self.generic_visit(node)
-        if name == "range":
-            node.args = [
-                argument if isinstance(argument, ast.Starred) else _hook("__size__", argument)
-                for argument in node.args
-            ]
+        limit = "__size__" if name == "range" else "__stored__"
+        node.args = [
+            argument if isinstance(argument, ast.Starred) else _hook(limit, argument)
+            for argument in node.args
+        ]
         return node
 
     def visit_BinOp(self, node: ast.BinOp) -> ast.AST:

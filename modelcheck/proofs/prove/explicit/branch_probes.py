@@ -15,7 +15,8 @@ them.  These differences are legitimate, and ignored:
 - The state is outside its bounds, or the formulas cannot represent it.
 - The formulas call the step an error.  That is how they state a capacity, a presumption or any
   other limit, which the proof has shown to be out of reach.
-- The step leaves the bounds.  Some encodings drop them, and others cannot represent the result.
+- The step leaves the bounds, if only between the iterations of a split loop.  Some encodings drop
+  them, and others cannot represent the result.
 - CPython raises, but `evaluation` is not proved, or the error may depend on the order of a search.
 - The formulas disable a timeout.  The probe has not checked that all other actions are disabled.
 """
@@ -35,6 +36,7 @@ from modelcheck.ir.values import Value
 from modelcheck.lang.processes import processes_of
 from modelcheck.proofs.encoding.concrete_steps import Encoding
 from modelcheck.proofs.induction.k_induction import EVALUATION
+from modelcheck.proofs.proof_form.replay import OriginalSteps
 from modelcheck.proofs.prove.explicit.branch_log import Kind, Outcome, Site
 from modelcheck.proofs.prove.explicit.constructed_steps import ConstructedSteps, Probe
 from modelcheck.proofs.prove.explicit.live_walk import format_claim
@@ -207,8 +209,7 @@ class BranchProbes:
         probe = self._live.call(state, seed.action, arguments, None)
         outcomes = probe.path.outcomes
         has_new_site = any(outcome.site.outcomes[0] not in self._seeds for outcome in outcomes)
-        is_wanted = any(map(self._is_wanted, outcomes))
-        if has_new_site or is_wanted:
+        if has_new_site or any(map(self._is_wanted, outcomes)):
             self._add_seed(probe)
             if probe.step is not None and self._compare_step(probe, probe.step):
                 self._steps += 1
@@ -245,9 +246,9 @@ class BranchProbes:
         before = probe.before
         if step.error is not None and not (step.state is None and self._compares_errors):
             return False
-        if not all(encoding.admits_state(before) for encoding in self._encodings):
-            return False
         for encoding in self._encodings:
+            if not encoding.admits_state(before):
+                return False
             answer = encoding.admits_step(before, step)
             if answer is False and not _is_legitimate(encoding, probe, step):
                 self._record(step.action, *self._live.describe_rejection(encoding, before, step))
@@ -274,11 +275,13 @@ class BranchProbes:
 
     def _record(self, method: str | None, subject: str, checker: str, python: str) -> None:
         found = self._live.disagreement(self._sizes, method, subject, checker, python)
-        self._disagreement = self._disagreement or replace(found, is_constructed=True)
+        self._disagreement = replace(found, is_constructed=True)
 
 
 def _is_legitimate(encoding: Encoding, probe: Probe, step: Step) -> bool:
     """Return whether the formulas may lack this step because of a limit, or a timeout's guard."""
+    if isinstance(encoding, OriginalSteps) and encoding.may_fail_midway(probe.before, step):
+        return True
     if step.error is not None:
         return probe.action.timeout
     failed = replace(step, state=None, error="a limit")

@@ -13,7 +13,7 @@ from modelcheck.ir.expr import Subsets
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.traversal import reaches_node
-from modelcheck.ir.values import Value
+from modelcheck.ir.values import Value, is_dict_name
 from modelcheck.proofs.prove.explicit.branch_log import BranchLog, Path
 from modelcheck.proofs.prove.explicit.live_walk import LiveWalk
 from modelcheck.runner.spec_loading import PreparedSpec
@@ -23,6 +23,8 @@ from modelcheck.semantics.interpreter.transition_system import named_fields
 from modelcheck.semantics.trace import State, Step
 
 _MAX_SUBSETS: Final = 256
+_MAX_CALL_WORK: Final = 20_000
+"""A tenth of what a walk allows, since a loop that does not end is no surprise here."""
 
 
 class Probe(NamedTuple):
@@ -44,6 +46,8 @@ class ConstructedSteps(LiveWalk):
     def __init__(self, spec: PreparedSpec) -> None:
         """Execute the file.  Raises: `Undecidable` if it cannot be instrumented."""
         super().__init__(spec, None, is_large=True)
+        dict_records = dict.fromkeys(filter(is_dict_name, self._program.classes), dict)
+        self._classes = {**dict_records, **self._live.classes}
 
     def _instrument(self, file: SpecFile) -> SpecFile:
         components = self._program.components
@@ -61,6 +65,7 @@ class ConstructedSteps(LiveWalk):
         start = next(self.walk(), None)
         if start is None or start.error is not None:
             raise Undecidable
+        self.meter.allowance = _MAX_CALL_WORK
         return self._observed
 
     def is_within_bounds(self, index: int, value: Value) -> bool:
@@ -89,7 +94,7 @@ class ConstructedSteps(LiveWalk):
         owners = live.owners()
         for field, value in zip(self.module.fields, before, strict=True):
             path, dot, name = field.name.rpartition(".")
-            obj = to_object(value, field.type, self._live.classes)
+            obj = to_object(value, field.type, self._classes)
             object.__setattr__(owners[path + dot], name, obj)
         live.fields, live.moves = (), live.moves[:1]  # every field counts as changed
         self.steps = [Step(None, (), (), before)]

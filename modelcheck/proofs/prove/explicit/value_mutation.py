@@ -41,19 +41,18 @@ def mutate(value: Value, type_: ty.Type, distance: int, random: Random) -> Value
             key, item = random.choice(items)
             return MapValue([*items, (key, mutate(item, item_type, distance, random))])
         case ty.MapType(key_type, item_type), MapValue(items):
-            key = _fresh(key_type, random)
-            others = [pair for pair in items if pair[0] != key]
-            is_new = len(others) == len(items)
-            return MapValue([*items, (key, _fresh(item_type, random))] if is_new else others)
+            entries, key = dict(items), _fresh(key_type, random)
+            if key in entries:
+                del entries[key]
+            else:
+                entries[key] = _fresh(item_type, random)
+            return MapValue(entries.items())
         case ty.ListType(element), tuple() if value and descends:
             at = random.randrange(len(value))
             return (*value[:at], mutate(value[at], element, distance, random), *value[at + 1 :])
         case ty.ListType(element), tuple():
             added = [_fresh(element, random) for _ in range(growth)]
             return (*value, *added) if added else value[:growth]
-        case ty.SetType(ty.IntType()), frozenset() if growth > 1:
-            first = max((member for member in value if isinstance(member, int)), default=-1) + 1
-            return value.union(range(first, first + growth))
         case ty.SetType(element), frozenset() if growth > 1:  # twice as many, as some will repeat
             return value.union(_fresh(element, random) for _ in range(2 * growth))
         case ty.SetType(element), frozenset():
