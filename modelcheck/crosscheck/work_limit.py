@@ -34,6 +34,7 @@ class WorkMeter:
     def __init__(self) -> None:
         self.work, self._max_work = 0, inf  # the module itself may take any time
         self.allowance = _MAX_CALL_WORK
+        """The work that each later call may take."""
 
     def start_call(self) -> None:
         """Give the next call its allowance."""
