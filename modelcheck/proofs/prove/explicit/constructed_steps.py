@@ -56,7 +56,7 @@ class ConstructedSteps(LiveWalk):
         self._log = BranchLog(self.meter, arguments - fields)
         return self._log.instrument(super()._instrument(file))
 
-    def _may_time_out(self, state: State) -> bool:
+    def may_time_out(self, state: State) -> bool:
         return True  # To rule out every other step could take any time in a constructed state.
 
     @cached_property

@@ -277,14 +277,14 @@ class LiveWalk:
         is_avoided = action.fault or action.name in self._postponed
         return (1 + self._taken[action.name]) ** 0.5 * (20 if is_avoided else 1)
 
-    def _may_time_out(self, state: State) -> bool:
+    def may_time_out(self, state: State) -> bool:
         fields = named_fields(self.module, state)
         return not (self._is_large or first_ordinary_step(self.module, fields))
 
     def _guesses(self, action: Action, state: State) -> Iterator[tuple[tuple[Value, ...], bool]]:
         """Yield distinct arguments, and whether the guards that declare parameters admit them."""
         fields, parameters = named_fields(self.module, state), action.function.parameters
-        if action.timeout and not self._may_time_out(state):
+        if action.timeout and not self.may_time_out(state):
             return
 
         @cache
