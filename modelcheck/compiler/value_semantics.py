@@ -81,7 +81,9 @@ def check_module(lowered: Typed, context: LoweringContext) -> Checked:
         lowered = insert_defaults(lowered)
 
     graph = CallGraph()
-    if context.has_generator_loops:
+    # A stale generator is an alias violation, which requests this fallback.  It marks the spec as
+    # newly compiled, and the attempt without it decides which mistakes reject the spec.
+    if context.inference.fallback >= Fallback.OBJECTS:
         from modelcheck.compiler.loop_fusion import fuse_stale_generators
 
         lowered = fuse_stale_generators(lowered, graph)

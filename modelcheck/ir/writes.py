@@ -6,19 +6,22 @@
 Each write is given as an `Assign`.  A nested `def` is a callee like any other.  A callee's locals
 are its own, as calls pass values: the alias analysis refuses a mutated argument that stays a call.
 
-`direct_writes` lists the statements that write nothing, and raises for one that it does not know.
+`direct_writes` lists the statements that write nothing.  One that it does not know may both rebind
+and mutate every variable that it mentions.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import assert_never
+from dataclasses import replace
 
 from modelcheck.ir import stmt as st
+from modelcheck.ir.expr import FieldRead, Local
 from modelcheck.ir.stmt import Assign, Stmt
 from modelcheck.ir.traversal import (
     Node,
     callees_in,
+    find_nodes,
     has_node,
     walk,
     walk_statements,
@@ -43,7 +46,7 @@ def direct_writes(statement: Stmt) -> tuple[Assign, ...]:
         case st.Require() | st.Fail() | st.If() | st.Break() | st.Continue() | st.Return():
             return ()
         case _:
-            assert_never(statement)
+            return tuple(_worst_writes(statement))
 
 
 def block_writes(body: Iterable[Stmt]) -> Iterator[Assign]:
@@ -54,9 +57,9 @@ def block_writes(body: Iterable[Stmt]) -> Iterator[Assign]:
 
 def writes(body: Iterable[Stmt]) -> Iterator[Assign]:
     """Yield all writes of the statements.  The keys in a callee's write name its own locals."""
-    for statement in walk_statements([*body]):
-        yield from direct_writes(statement)
-        yield from callee_writes(*_operands(statement))
+    body = [*body]
+    yield from block_writes(body)
+    yield from callee_writes(*body)
 
 
 def callee_writes(*code: Node) -> Iterator[Assign]:
@@ -102,12 +105,12 @@ def repeating_statements(body: tuple[Stmt, ...]) -> Iterator[Stmt]:
             yield statement
 
 
-def _operands(statement: Stmt) -> tuple[Node, ...]:
-    match statement:
-        case st.If(operand) | st.For(iterable=operand):
-            return (operand,)
-        case _:
-            return (statement,)
+def _worst_writes(statement: Node) -> Iterator[Assign]:
+    for node in find_nodes((FieldRead, Local, st.FieldPlace, st.LocalPlace), statement):
+        kind = st.FieldPlace if isinstance(node, FieldRead | st.FieldPlace) else st.LocalPlace
+        place = kind(node.name, node.type, span=node.span)
+        rebinding = Assign(place, st.read_variable(place), span=node.span)
+        yield from (rebinding, replace(rebinding, in_place=True))
 
 
 @memoised

@@ -24,6 +24,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
     key_places,
     may_overlap,
     places_read,
+    spares_item,
     steps,
 )
 from modelcheck.compiler.lowering.core.builders import has_distinct_elements
@@ -52,8 +53,10 @@ from modelcheck.passes.simplify import FALSE
 from modelcheck.source.span import Span
 
 _ANY_KEY: Final = ex.Local("", INT)
+_LATER_INDEX: Final = ex.Local(" ", INT)
+"""Any index that exceeds the number of the loop's current iteration, which counts from 0."""
 _NEW_COLLECTIONS: Final = (
-    *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.SetBinary),
+    *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.Concat, ex.SetBinary),
     *(ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
 )
 
@@ -67,9 +70,10 @@ class LateRead(NamedTuple):
 
 
 class _OwnKey(NamedTuple):
-    """A write to `xs[target]` cannot change the `xs[variable]` of a later iteration over `keys`."""
+    """A write to `xs[target + offset]` cannot change the `xs[variable]` of a later iteration."""
 
     target: str
+    offset: int
     variable: str
     keys: Expr
 
@@ -120,7 +124,7 @@ def stale_writes(loop: For, call_graph: CallGraph) -> Iterator[Assign]:
 def late_reads(loop: For, call_graph: CallGraph) -> list[LateRead]:
     """Return what CPython reads between the iterations, if the loop is over a generator."""
     items = _without_implicit_copy(loop.iterable)
-    return [*_late_reads(items, _ANY_KEY, call_graph)] if is_generator_expression(items) else []
+    return [*_late_reads(items, _LATER_INDEX, call_graph)] if is_generator_expression(items) else []
 
 
 def _changed(name: str, span: Span, loop: For) -> ChangedWhileIterated:
@@ -140,20 +144,26 @@ def _late_reads(
     match items := _without_implicit_copy(items):
         case ex.ListComprehension(_, (clause,), operands=ex.OperandUse.BY_INDEX):
             for operand in _measured(clause.iterable):
-                yield from visit(operand, ex.Local(clause.targets[0], INT))
+                yield from visit(operand, key)
         case ex.ListComprehension(_, clauses, IterableType(), operands=None):
             # A generator function's arguments are leading clauses over one item, evaluated once.
             count = len([*takewhile(_has_one_item, clauses[:-1])]) + 1
+            # One clause yields at most once for each item, so it is never behind the loop.
+            key = key if len(clauses) == 1 else _ANY_KEY
             for clause in clauses[:count]:
-                is_keyed = isinstance(clause.iterable, ex.Keys | ex.Items)
-                key = ex.Local(clause.targets[0], INT) if is_keyed else _ANY_KEY
-                yield from visit(clause.iterable, key, reads_items=True)
+                if isinstance(clause.iterable, ex.Keys | ex.Items):
+                    key = ex.Local(clause.targets[0], INT)
+                for operand in _chained(clause.iterable, items.span):
+                    yield from visit(operand, key, reads_items=True)
+                    key = _ANY_KEY
             started = (replace(clause, iterable=FALSE) for clause in clauses[:count])
             rest = replace(items, generators=(*started, *clauses[count:]))
             yield from map(LateRead, _free_places(rest, call_graph))
         case ex.Keys(operand) | ex.Items(operand):
             yield from visit(operand, key)
-        case ex.Concat() | ex.Reversed() | ex.MapValues() | ex.ListLiteral():  # `Concat`: `chain`
+        case ex.Conditional(_, then, otherwise):
+            yield from (*visit(then, key), *visit(otherwise, key))
+        case ex.Reversed() | ex.MapValues() | ex.ListLiteral():
             for operand in filter(is_expr, children(items)):
                 yield from visit(operand, _ANY_KEY)
         case _ if place := as_place(items):
@@ -173,6 +183,13 @@ def _without_implicit_copy(items: Expr) -> Expr:
     while isinstance(items, ex.Convert | ex.Slice) and items.operand.span == items.span:
         items = items.operand
     return items
+
+
+def _chained(items: Expr, call: Span) -> list[Expr]:
+    """Return the operands of `chain`, or else `items`.  A `+` has a span of its own, and copies."""
+    if isinstance(items, ex.Concat) and items.span == call:
+        return [*_chained(items.left, call), items.right]
+    return [items]
 
 
 def _has_one_item(clause: ex.Generator) -> bool:
@@ -208,10 +225,25 @@ def _own_key(loop: For) -> _OwnKey | None:
     if not is_distinct or is_shadowed or unpack != isinstance(source, ex.Items):
         return None
     for target, value in target_values(loop, element):
-        is_copy = isinstance(value, ex.Local) and value.name == name
-        if is_copy and target not in written_locals(loop.body):
-            return _OwnKey(target, name, source)
+        variable, offset = _as_sum(value)
+        if variable == name and target not in written_locals(loop.body):
+            return _OwnKey(target, -offset, name, source)
     return None
+
+
+def _as_sum(value: Expr) -> tuple[str | None, int]:
+    """Return the local and the constant whose sum is `value`; no local if it is something else."""
+    match value:
+        case ex.Local(name) | ex.Index(
+            ex.Convert(ex.Range(ex.Literal(0), _, ex.Literal(1))), ex.Local(name)
+        ):
+            return name, 0
+        case ex.Arith(ex.ArithOp.ADD, ex.Literal(int(offset)), ex.Local(name)):
+            return name, offset
+        case ex.Arith(ex.ArithOp.SUB, ex.Local(name), ex.Literal(int(offset))):
+            return name, -offset
+        case _:
+            return None, 0
 
 
 def target_values(loop: For, element: Expr) -> list[tuple[str, Expr]]:
@@ -228,16 +260,20 @@ def target_values(loop: For, element: Expr) -> list[tuple[str, Expr]]:
 def _is_seen(write: Assign, read: LateRead, own: _OwnKey | None) -> bool:
     if not write.in_place and len(steps(write.place)) <= read.bound_steps:
         return False
-    for written, later in zip(key_places(write.place), key_places(read.place), strict=False):
-        match own, written.key, later.key:
-            case _OwnKey(target, variable, keys), ex.Local(left), ex.Local(right) if (
-                left,
-                right,
-            ) == (target, variable) and has_distinct_places(written.base.type, keys):
-                return False
-            case _:
-                pass
-    return may_overlap(write.place, read.place)
+    pairs = zip(key_places(write.place), key_places(read.place), strict=False)
+    is_behind = any(_is_behind(written, later.key, own) for written, later in pairs)
+    is_spared = not write.in_place and spares_item(write, read.place)  # `append` may add the item
+    return may_overlap(write.place, read.place) and not (is_behind or is_spared)
+
+
+def _is_behind(written: KeyPlace, later: Expr, own: _OwnKey | None) -> bool:
+    """Return whether the loop has passed an item, so that it is not at the key `later`."""
+    container = written.base.type
+    is_own = own is not None and _as_sum(written.key) == (own.target, own.offset)
+    if later is _LATER_INDEX:  # It says nothing about the keys of a dict.
+        is_first = isinstance(written.key, ex.Literal) and written.key.value == 0
+        return (is_own or is_first) and not has_distinct_places(container)
+    return is_own and _as_sum(later) == (own.variable, 0) and has_distinct_places(container, own.keys)
 
 
 def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:

@@ -27,7 +27,7 @@ from typing import Final, TypeGuard, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders, effects
 from modelcheck.compiler.references import identity, key_lists, must_alias, selection, variables
-from modelcheck.compiler.references.inlining import Body
+from modelcheck.compiler.references.inlining import Body, inline_body
 from modelcheck.compiler.references.must_alias import (
     Env,
     Reference,
@@ -38,6 +38,7 @@ from modelcheck.compiler.references.propagation import (
     Continuation,
     Propagator,
     Rewritten,
+    after_call,
     may_be_mapping_result,
     needs_propagation,
     without_dead_copies,
@@ -45,6 +46,7 @@ from modelcheck.compiler.references.propagation import (
 from modelcheck.compiler.references.substitution import (
     as_view,
     substitute,
+    substitute_target,
 )
 from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import expr as ex
@@ -92,6 +94,10 @@ class _KeyPropagator(Propagator):
 
     def _expand(self, statement: Stmt, env: Env, following: Continuation) -> Body | None:
         expansion = self._hoist_call(statement)
+        if isinstance(statement, st.CallStmt) and _may_displace_target(statement, env):
+            # The callee's writes become direct, so that the reference can follow its object.
+            later = following.until_return()
+            expansion = inline_body(statement.call, statement.result, self.names, later)
         if not expansion and isinstance(statement, st.Assign):
             write = self._substituted(statement, env)
             live = _live_references(env, following)
@@ -259,6 +265,14 @@ def _rebind(held: Reference, place: st.Place) -> st.Assign:
 def _is_plain_list(local: st.Place) -> TypeGuard[st.LocalPlace]:
     is_list = isinstance(local.type, ListType) and local.type.kind is ListKind.LIST
     return is_list and isinstance(local, st.LocalPlace) and not may_be_mapping_result(local)
+
+
+def _may_displace_target(statement: st.CallStmt, env: Env) -> bool:
+    """Return whether the callee may replace an object that the target of its result refers to."""
+    place = statement.result
+    return isinstance(place, st.KeyPlace) and (
+        substitute_target(place, env) != substitute_target(place, after_call(statement.call, env))
+    )
 
 
 def _may_be_same(left: st.Place, right: st.Place) -> bool:

@@ -193,7 +193,7 @@ def invalidate(write: st.Assign, env: Env, out: list[Stmt], *, may_move: bool = 
         rebound = write.place.name
         kept.pop(rebound, None)  # It gets a new value, so it needs no refresh.
     lost: dict[str, Reference] = {}
-    for name, fact in _references(kept):
+    for name, fact in references(kept):
         uses_rebound_local = rebound in variables.local_names([fact.place])
         # `may_rebind` errs towards yes, which only loses a fact.
         if uses_rebound_local or access_paths.may_rebind(write, fact.place):
@@ -227,7 +227,7 @@ def _transfer_ownership(owner: Reference, others: Mapping[str, Reference], out: 
     return kept
 
 
-def _references(env: Env) -> list[tuple[str, Reference]]:
+def references(env: Env) -> list[tuple[str, Reference]]:
     return [(name, fact) for name, fact in env.items() if isinstance(fact, Reference)]
 
 
@@ -246,7 +246,7 @@ def emit_move(write: st.Assign, env: Env, out: list[Stmt]) -> Env:
     if source is not None:
         env = _invalidate_lists(_rebinding(source), env, out)
     after = dict(invalidate(write, env, out))
-    for name, fact in _references(after):
+    for name, fact in references(after):
         if source is not None and access_paths.may_rebind(_rebinding(source), fact.place):
             place = access_paths.rebase(fact.place, old=source, new=write.place)
             if place is None:
@@ -266,7 +266,7 @@ def redirect_references(local: st.LocalPlace, home: st.Place, env: Env) -> Env:
     That is safe like any missing fact, since the list's local still has its own assignment.
     """
     after = dict(_invalidate_lists(_rebinding(local), env, out=[]))
-    for name, fact in _references(after):
+    for name, fact in references(after):
         redirected = access_paths.rebase(fact.place, old=local, new=home)
         after[name] = replace(fact, place=redirected or fact.place)
     return after

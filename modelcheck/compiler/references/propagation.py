@@ -33,7 +33,7 @@ from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core import access_paths, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
 from modelcheck.compiler.references import must_alias, selection, variables
-from modelcheck.compiler.references.inlining import Body, inline_body, inline_call
+from modelcheck.compiler.references.inlining import Body, inline_call
 from modelcheck.compiler.references.must_alias import (
     Env,
     Reference,
@@ -194,9 +194,6 @@ class Propagator:
         later = following.until_return()
         if (inlined := inline_call(statement, self.names, later)) is not None:
             return inlined or _no_op(statement)
-        if isinstance(statement, st.CallStmt) and _may_displace_target(statement, env):
-            # The callee's writes become direct, so that the reference can follow its object.
-            return inline_body(statement.call, statement.result, self.names, later)
         if isinstance(statement, st.If):
             test = substitute(statement.test, env)
             if test in {TRUE, FALSE} and (statement.then or statement.otherwise):
@@ -227,7 +224,7 @@ class Propagator:
             case st.Assign():
                 return self._assign(self._substituted(statement, env), statement, env, out)
             case st.CallStmt(call, place):
-                target = place and substitute_target(place, _after_call(call, env))
+                target = place and substitute_target(place, after_call(call, env))
                 rewritten = replace(statement, call=substitute(call, env), result=target)
                 for write in writes([rewritten]):
                     env = invalidate(write, env, out, may_move=False)
@@ -399,19 +396,16 @@ def _no_op(statement: Stmt) -> Body:
     return (st.If(TRUE, (), (), span=statement.span),)
 
 
-def _after_call(call: ex.Call, env: Env) -> Env:
+def after_call(call: ex.Call, env: Env) -> Env:
     """Return the facts that hold when a call returns, which is when its target is evaluated."""
     for write in callee_writes(call):
-        env = invalidate(write, env, [], may_move=False)
+        spared = {
+            name: fact
+            for name, fact in must_alias.references(env)
+            if access_paths.spares_item(write, fact.place)
+        }
+        env = {**invalidate(write, env, [], may_move=False), **spared}
     return env
-
-
-def _may_displace_target(statement: st.CallStmt, env: Env) -> bool:
-    """Return whether the callee may replace an object that the target of its result refers to."""
-    place = statement.result
-    return isinstance(place, st.KeyPlace) and (
-        substitute_target(place, env) != substitute_target(place, _after_call(statement.call, env))
-    )
 
 
 def _bind_value(local: st.LocalPlace, write: st.Assign, env: Env, out: list[Stmt]) -> Env:

@@ -6,6 +6,7 @@ treat records like other containers.  `references/record_updates.py` eliminates 
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -196,6 +197,30 @@ def may_rebind(write: st.Assign, place: st.Place) -> bool:
         case _:
             # A mutation keeps the object at its own place, and may replace only its parts.
             return extra_steps > 0
+
+
+def spares_item(write: st.Assign, place: st.Place) -> bool:
+    """Return whether `place` is in a list's item at a constant index that `write` leaves alone.
+
+    This refines `may_overlap` and `may_rebind`, whose answers shape released digests.
+    """
+    pairs = zip(key_places(write.place), key_places(place), strict=False)
+    indexes = [(_constant_index(left), _constant_index(right)) for left, right in pairs]
+    match write.value, key_places(place)[len(indexes) :]:
+        case ex.Concat(items, _), [item, *_] if write.in_place and as_place(items) == write.place:
+            indexes.append((sys.maxsize, _constant_index(item)))  # `append` or `extend`
+        case _:
+            pass
+    return any(left != right and min(left, right) >= 0 for left, right in indexes)
+
+
+def _constant_index(place: st.KeyPlace) -> int:
+    """Return the key of a place if that is a literal integer, or else a negative number."""
+    match place.key:
+        case ex.Literal(int(index)):
+            return index
+        case _:
+            return -1
 
 
 def may_change_item(write: st.Assign, expr: Expr) -> bool:

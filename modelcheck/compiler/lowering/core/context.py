@@ -218,7 +218,6 @@ class LoweringContext:
     has_all_bodies: bool = False
     has_defaultdicts: bool = False
     has_ordered_dicts: bool = False
-    has_generator_loops: bool = False
     list_in_tuple: Diagnostic | None = None
     untyped_results: list[Diagnostic] = field(default_factory=list[Diagnostic])
     """The calls that only return `[]`, which are reported only if lowering fails."""

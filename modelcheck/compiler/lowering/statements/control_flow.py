@@ -206,7 +206,6 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     invalidate_narrowing(node, scope)
     unpack = comprehensions.is_unpacked_by_loop(node.target, nested)
     is_inline = isinstance(node.iter, ast.GeneratorExp)
-    scope.context.has_generator_loops |= is_inline
     loop = For(tuple(names), unpack, iterable, body, span=scope.span(node))
     return replace(loop, has_inline_generator=is_inline), breaks
 

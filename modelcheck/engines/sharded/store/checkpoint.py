@@ -295,7 +295,10 @@ class StoreIdentity:
             listed = quote_names(names) or "safety claims"
             return f"it checks only {listed}", "select the same claims to resume it"
         if not is_same_model:
-            return f"`{own['spec']}` has changed since it was saved", "undo the change to resume it"
+            why = f"`{own['spec']}` has changed since it was saved"
+            if "snapshots" not in stored:  # Since 0.5.0, some miscompiled specs have another IR.
+                why += ", or the release that saved it compiled it differently"
+            return why, "undo the change to resume it"
         if stored["symmetry"] != own["symmetry"]:
             if stored["symmetry"]:
                 return "it uses symmetry reduction", "omit `--symmetry off` to resume it"
