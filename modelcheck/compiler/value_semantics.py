@@ -7,8 +7,8 @@ that could matter (a *violation*), and the rewrites that remove such places.  Fo
 
 The stages run in this order:
 
-1. A read of a `defaultdict` becomes a write, which the alias analysis must see.  A loop that
-   changes what its generator expression reads is fused with it.
+1. A read of a `defaultdict` becomes a write, which the alias analysis must see.  With
+   `Fallback.OBJECTS`, a loop that changes what its generator expression reads is fused with it.
 2. References become the places that they refer to, and all general checks run.
 3. If objects are still shared, a suspended process keeps their keys in place of the objects.
 4. `OrderedDict`s become lists, which requires that no alias is left.  That provides new orders, so

@@ -92,15 +92,19 @@ def written_locals(body: Iterable[Stmt]) -> list[str]:
     return [root.name for root in roots if isinstance(root, st.LocalPlace)]
 
 
-def repeating_statements(body: tuple[Stmt, ...]) -> Iterator[Stmt]:
-    """Yield the statements of a loop's body after which another iteration may start."""
-    continues = has_node(st.Continue, *body)
-    if body and isinstance(body[-1], st.Break | st.Return) and not continues:
+def repeating_statements(
+    body: tuple[Stmt, ...], jumps: tuple[type[Stmt], ...] = (st.Continue,)
+) -> Iterator[Stmt]:
+    """Yield the statements of a loop's body that may be followed by its end, or one of `jumps`.
+
+    By default, those are the ones after which another iteration may start.
+    """
+    if body and isinstance(body[-1], st.Break | st.Return) and not has_node(jumps, *body):
         return
     for statement in body:
         if isinstance(statement, st.If):
-            yield from repeating_statements(statement.then)
-            yield from repeating_statements(statement.otherwise)
+            yield from repeating_statements(statement.then, jumps)
+            yield from repeating_statements(statement.otherwise, jumps)
         else:
             yield statement
 

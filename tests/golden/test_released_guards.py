@@ -43,7 +43,7 @@ def test_the_store_of_another_search_is_refused_and_kept(capsys):
     assert "it uses symmetry reduction" in capsys.readouterr().err
     spec.write_text(spec.read_text().replace("self.last = m[1]", "self.last = 0"))
     assert check("Stamps") == 2
-    assert "has changed since it was saved" in capsys.readouterr().err
+    assert "has changed since it was saved, or the release that saved it" in capsys.readouterr().err
     assert index.read_bytes() == stored
 
 

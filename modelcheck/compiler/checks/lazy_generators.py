@@ -24,6 +24,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
     key_places,
     may_overlap,
     places_read,
+    rebase,
     spares_item,
     steps,
 )
@@ -31,7 +32,7 @@ from modelcheck.compiler.lowering.core.builders import has_distinct_elements
 from modelcheck.compiler.lowering.primitives.key_functions import KEY_VARIABLE
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, Place, root_place
+from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace, LocalPlace, Place, root_place
 from modelcheck.ir.traversal import (
     Node,
     callees_in,
@@ -148,16 +149,17 @@ def _late_reads(
         case ex.ListComprehension(_, clauses, IterableType(), operands=None):
             # A generator function's arguments are leading clauses over one item, evaluated once.
             count = len([*takewhile(_has_one_item, clauses[:-1])]) + 1
+            started = (replace(clause, iterable=FALSE) for clause in clauses[:count])
+            rest = replace(items, generators=(*started, *clauses[count:]))
             # One clause yields at most once for each item, so it is never behind the loop.
             key = key if len(clauses) == 1 else _ANY_KEY
             for clause in clauses[:count]:
                 if isinstance(clause.iterable, ex.Keys | ex.Items):
                     key = ex.Local(clause.targets[0], INT)
                 for operand in _chained(clause.iterable, items.span):
-                    yield from visit(operand, key, reads_items=True)
+                    for read in visit(operand, key, reads_items=True):
+                        yield from _parts_read(read, clause, rest)
                     key = _ANY_KEY
-            started = (replace(clause, iterable=FALSE) for clause in clauses[:count])
-            rest = replace(items, generators=(*started, *clauses[count:]))
             yield from map(LateRead, _free_places(rest, call_graph))
         case ex.Keys(operand) | ex.Items(operand):
             yield from visit(operand, key)
@@ -190,6 +192,18 @@ def _chained(items: Expr, call: Span) -> list[Expr]:
     if isinstance(items, ex.Concat) and items.span == call:
         return [*_chained(items.left, call), items.right]
     return [items]
+
+
+def _parts_read(item: LateRead, clause: ex.Generator, code: Expr) -> list[LateRead]:
+    """Return the parts of a clause's item that `code` reads, such as `jobs[i].n` for `job.n`."""
+    match clause:
+        case ex.Generator((name,), False, ex.MapValues(source) | source) | ex.Generator(
+            (_, name), True, ex.Items(source)
+        ) if as_place(source):
+            parts = (rebase(x, LocalPlace(name, NEVER), item.place) for x in places_read(code))
+            return [LateRead(part, item.bound_steps) for part in filter(None, parts)] or [item]
+        case _:
+            return [item]
 
 
 def _has_one_item(clause: ex.Generator) -> bool:
@@ -238,7 +252,9 @@ def _as_sum(value: Expr) -> tuple[str | None, int]:
             ex.Convert(ex.Range(ex.Literal(0), _, ex.Literal(1))), ex.Local(name)
         ):
             return name, 0
-        case ex.Arith(ex.ArithOp.ADD, ex.Literal(int(offset)), ex.Local(name)):
+        case ex.Arith(ex.ArithOp.ADD, ex.Literal(int(offset)), ex.Local(name)) | ex.Arith(
+            ex.ArithOp.ADD, ex.Local(name), ex.Literal(int(offset))
+        ):
             return name, offset
         case ex.Arith(ex.ArithOp.SUB, ex.Local(name), ex.Literal(int(offset))):
             return name, -offset
@@ -273,7 +289,9 @@ def _is_behind(written: KeyPlace, later: Expr, own: _OwnKey | None) -> bool:
     if later is _LATER_INDEX:  # It says nothing about the keys of a dict.
         is_first = isinstance(written.key, ex.Literal) and written.key.value == 0
         return (is_own or is_first) and not has_distinct_places(container)
-    return is_own and _as_sum(later) == (own.variable, 0) and has_distinct_places(container, own.keys)
+    return (
+        is_own and _as_sum(later) == (own.variable, 0) and has_distinct_places(container, own.keys)
+    )
 
 
 def lazy_reads(update: Assign, call_graph: CallGraph) -> Iterator[Place]:

@@ -1,7 +1,7 @@
 """Copy propagation of references that also saves and compares keys at run time.
 
 This extends `propagation.py`, and has the same contract.  It runs only if that pass leaves an
-alias, or for `frames.py`, so other specs keep their simpler IR.  It adds three things:
+alias, or for `frames.py`, so other specs keep their simpler IR.  It adds four things:
 
 1. A temporary list of objects is followed by saving their keys (`key_lists.py`).
 2. An `is` between two places becomes a comparison of their keys (`identity.py`).
@@ -16,6 +16,7 @@ alias, or for `frames.py`, so other specs keep their simpler IR.  It adds three 
 
    The basic rules do the rest.  `job` owns its object after the first branch and is a reference
    after the second, so tail duplication gives each branch its own `job.runs += 1`.
+4. In `job.ticket = self.rotate()`, a callee that may replace the object of `job` is inlined.
 
 Tests: `tests/differential/constructs/test_references.py`.
 """

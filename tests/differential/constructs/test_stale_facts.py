@@ -24,6 +24,8 @@ RETEST: Final = (
     "if {0} is not None:\n    for _ in range(2):\n        if {0} is not None:\n"
     "            self.out += 1\n        {1}"
 )
+STORE: Final = "    self.out += x\n    self.xs[{}] = self.passed(5)"
+MOVE: Final = "held = self.jobs[{}]\nheld.n = self.move()\n\ndef move(self):\n    {}\n    return 7"
 COMPILED: Final = {
     "result": f"{ABOVE}    self.high = self.passed(x)",
     "continue": f"{ABOVE}    if x == 1:\n        continue\n    self.high = self.passed(x)",
@@ -43,6 +45,11 @@ COMPILED: Final = {
     ),
     "replaced owner": f"held = self.job\nheld.owner = 2\nheld.n = self.swap(){SWAP}",
     "replaced key": f"held = self.job\nheld.n = 2\nself.xs[held.n] = self.swap(){SWAP}",
+    "negative index": MOVE.format(-1, "self.jobs[1] = Job()"),
+    "last item": "self.jobs.pop()\n" + MOVE.format(-1, "self.jobs.append(Job())"),
+    "field of an item": (
+        "for x in (j.n for j in self.jobs):\n    self.out += x\n    self.jobs[1].n = self.passed(5)"
+    ),
     "closure": "def release():\n    self.lease = None\n" + RETEST.format("self.lease", "release()"),
     "test before a store": RETEST.format("self.job.owner", "self.job.owner = None"),
     "argument": "held = self.job\n" + RETEST.format("held.owner", "self.clear(held)"),
@@ -51,6 +58,12 @@ REFUSED: Final = {
     "later item": (
         "for i, x in enumerate(self.xs):\n    self.out += x\n    self.xs[2] = self.passed(0)"
     ),
+    "inner position": (
+        "for i, p in enumerate(chain(zip(self.ys, self.ys), zip(self.xs, self.xs))):\n"
+        "    self.out += p[0]\n    self.xs[i] = self.passed(5)"
+    ),
+    "second operand": f"for x in chain(self.ys, self.xs):\n{STORE.format(0)}",
+    "next item": f"for i, x in enumerate(self.xs, 1):\n{STORE.format('i')}",
     "alias": (
         "alias = self.xs\nfor x in (n for n in self.ys if n < alias[2]):\n    self.out += 1\n"
         "    self.xs[2] = 0"
@@ -65,6 +78,55 @@ HARMLESS: Final = {
     "own index": (
         "for i, x in enumerate(self.xs):\n    self.xs[i] = self.passed(x + 1)",
         "c9d8758f09bd",
+    ),
+    "chain": (
+        (
+            "for i, x in enumerate(chain(self.xs, self.ys)):\n    self.out += x\n    if i < 3:\n"
+            "        self.xs[i] = self.passed(5)"
+        ),
+        "ee338195474f",
+    ),
+    "start": (f"for i, x in enumerate(self.xs, 1):\n{STORE.format('i - 1')}", "ec5d615499ee"),
+    "first item": (f"for i, x in enumerate(self.xs):\n{STORE.format(0)}", "6e47ee767de0"),
+    "islice": (
+        f"for i, x in enumerate(islice(self.xs, 1, 3)):\n{STORE.format('i')}",
+        "166be4b141fc",
+    ),
+    "zipped range": (f"for i, x in zip(range(3), self.xs):\n{STORE.format('i')}", "ee5328377a33"),
+    "conditional": (
+        (
+            "for i, x in enumerate(self.xs if k else self.ys):\n    self.out += x\n"
+            "    self.xs[i] = self.passed(x + 1)"
+        ),
+        "44851daf5941",
+    ),
+    "sum of lists": (
+        (
+            "for x in (n for n in self.xs + self.ys if n > 0):\n    self.out += x\n"
+            "    self.xs[2] = self.passed(0)"
+        ),
+        "63f77a2bb25c",
+    ),
+    "other index": (
+        "for x in (n for n in self.xs if self.ys[1] < 9):\n    self.ys[0] = self.passed(x)",
+        "82fc2291ade6",
+    ),
+    "unread field": (
+        (
+            "for x in (j.n for j in self.jobs):\n    self.out += x\n"
+            "    self.jobs[1].owner = self.passed(5)"
+        ),
+        "c7bb53f2a73d",
+    ),
+    "other item": (MOVE.format(0, "self.jobs[1] = Job()"), "a4c1362953ae"),
+    "append": ("self.jobs.pop()\n" + MOVE.format(0, "self.jobs.append(Job())"), "5abca9130ae5"),
+    "return": (
+        (
+            "def release():\n    self.lease = None\nif self.lease is not None:\n"
+            "    for x in range(2):\n        if k:\n            release()\n            return\n"
+            "    self.out += self.lease"
+        ),
+        "a23dee1b469c",
     ),
     "own key": (
         "for n in (n for n in range(3) if self.xs[n] > 1):\n    self.xs[n] = self.passed(0)",
@@ -133,6 +195,24 @@ def test_a_stale_generator_that_cannot_be_fused_is_not_compiled(name, write):
 def test_a_harmless_write_keeps_its_released_digest(name, write):
     body, digest = HARMLESS[name]
     assert module_digest(load(body, write).module).startswith(digest)
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        (
+            "for job in (j for j in self.jobs if j.n > self.high):\n    self.high = self.passed(5)\n"
+            "    job.n = 0"
+        ),
+        (
+            "held = self.jobs[0]\nheld.n = self.move()\nself.out = held.n\n\n"
+            "def move(self):\n    self.jobs[0] = Job()\n    return 7"
+        ),
+    ],
+    ids=["fused loop", "inlined call"],
+)
+def test_a_body_that_release_0_5_left_to_the_python_tier_is_newly_compiled(body, write):
+    assert load(body, write).is_newly_compiled
 
 
 @pytest.mark.parametrize("kind", GENERATORS)

@@ -22,7 +22,7 @@ from modelcheck.ir import type_relations
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr, Items, Literal, Local, MapValues, Narrow, Or
 from modelcheck.ir.iteration_order import has_defined_order
-from modelcheck.ir.stmt import Assign, Break, For, If, LocalPlace, Stmt
+from modelcheck.ir.stmt import Assign, Break, Continue, For, If, LocalPlace, Stmt
 from modelcheck.ir.types import Type
 from modelcheck.ir.writes import repeating_statements
 from modelcheck.loader.errors.typing import NotNarrowed
@@ -202,7 +202,8 @@ def lower_for(node: ast.For, scope: Scope) -> tuple[For, list[set[str]]]:
     breaks, scope.breaks = scope.breaks, outer_breaks
     scope.overwritten |= outer_overwritten
     # The body may run zero times.
-    restore_flow_state(scope, _without(before, narrowing.undone_by(body, before.narrowed)))
+    preceding = [*repeating_statements(body, (Continue, Break))]
+    restore_flow_state(scope, _without(before, narrowing.undone_by(preceding, before.narrowed)))
     invalidate_narrowing(node, scope)
     unpack = comprehensions.is_unpacked_by_loop(node.target, nested)
     is_inline = isinstance(node.iter, ast.GeneratorExp)

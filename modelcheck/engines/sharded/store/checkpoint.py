@@ -296,7 +296,7 @@ class StoreIdentity:
             return f"it checks only {listed}", "select the same claims to resume it"
         if not is_same_model:
             why = f"`{own['spec']}` has changed since it was saved"
-            if "snapshots" not in stored:  # Since 0.5.0, some miscompiled specs have another IR.
+            if "snapshots" not in stored:  # Up to 0.5.0, some specs had a wrong IR.
                 why += ", or the release that saved it compiled it differently"
             return why, "undo the change to resume it"
         if stored["symmetry"] != own["symmetry"]:
