@@ -201,8 +201,8 @@ def test_a_harmless_write_keeps_its_released_digest(name, write):
     "body",
     [
         (
-            "for job in (j for j in self.jobs if j.n > self.high):\n    self.high = self.passed(5)\n"
-            "    job.n = 0"
+            "for job in (j for j in self.jobs if j.n > self.high):\n"
+            "    self.high = self.passed(5)\n    job.n = 0"
         ),
         (
             "held = self.jobs[0]\nheld.n = self.move()\nself.out = held.n\n\n"
