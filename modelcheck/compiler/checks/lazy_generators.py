@@ -29,6 +29,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
     steps,
 )
 from modelcheck.compiler.lowering.core.builders import has_distinct_elements
+from modelcheck.compiler.lowering.primitives import iterator_builtins
 from modelcheck.compiler.lowering.primitives.key_functions import KEY_VARIABLE
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
@@ -249,8 +250,9 @@ def _as_sum(value: Expr) -> tuple[str | None, int]:
     """Return the local and the constant whose sum is `value`; no local if it is something else."""
     match value:
         case ex.Local(name) | ex.Index(
-            ex.Convert(ex.Range(ex.Literal(0), _, ex.Literal(1))), ex.Local(name)
-        ):
+            ex.Convert(ex.Range(ex.Literal(0), _, ex.Literal(1))),
+            ex.Local(iterator_builtins.INDEX_VARIABLE as name),
+        ):  # The second is the item of `range(n)` in `zip`.
             return name, 0
         case ex.Arith(ex.ArithOp.ADD, ex.Literal(int(offset)), ex.Local(name)) | ex.Arith(
             ex.ArithOp.ADD, ex.Local(name), ex.Literal(int(offset))

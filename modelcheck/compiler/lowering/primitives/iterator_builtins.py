@@ -24,7 +24,7 @@ from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import is_generator_expression, is_total
 from modelcheck.source.span import Span
 
-_INDEX_VARIABLE = "the place"
+INDEX_VARIABLE = "the place"
 _BEST_KEY_VARIABLE = "the best"
 """Generated loop variables; the space prevents clashes with user names."""
 
@@ -39,7 +39,7 @@ def lower_enumerate(node: ast.Call, scope: Scope, _expected: Type | None) -> Exp
         raise arguments.signature_error(node, scope, usage)
     span = scope.span(node)
     items = builders.as_list(key_functions.lower_repeatable(operands[0], node, scope))
-    index: Expr = ex.Local(_INDEX_VARIABLE, INT, span=span)
+    index: Expr = ex.Local(INDEX_VARIABLE, INT, span=span)
     item = ex.Index(items, index, element_type(items.type), span=span)
     start = [*operands[1:], *keywords.values()]
     count: Expr = ex.Size(items, span=span)
@@ -72,7 +72,7 @@ def lower_zip(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
         )
         for operand in operands
     ]
-    index = ex.Local(_INDEX_VARIABLE, INT, span=span)
+    index = ex.Local(INDEX_VARIABLE, INT, span=span)
     items = tuple(ex.Index(list_, index, element_type(list_.type), span=span) for list_ in lists)
     lengths = tuple(ex.Size(list_, span=span) for list_ in lists)
     sizes = ex.ListLiteral(lengths, ListType(INT), span=span)
@@ -84,7 +84,7 @@ def _zip_by_index(items: tuple[Expr, ...], count: Expr, span: Span) -> Expr:
 
     The tuple is a storable record if no item is mutable; otherwise it can only be unpacked.
     """
-    _, generator = builders.bind(_INDEX_VARIABLE, builders.indexes(count))
+    _, generator = builders.bind(INDEX_VARIABLE, builders.indexes(count))
     return builders.iterator(
         builders.make_tuple(items, span), [generator], span, ex.OperandUse.BY_INDEX
     )
@@ -150,9 +150,9 @@ def lower_fromkeys(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         raise arguments.signature_error(node, scope, usage)
     key_type = element_type(keys.type)
     collection_literals.check_hashable(key_type, "a key", keys)
-    generator = ex.Generator((_INDEX_VARIABLE,), False, keys, (), span=span)
+    generator = ex.Generator((INDEX_VARIABLE,), False, keys, (), span=span)
     generators = (*builders.eager_clauses(builders.singleton(value)), generator)
-    key, type_ = ex.Local(_INDEX_VARIABLE, key_type, span=span), MapType(key_type, value.type)
+    key, type_ = ex.Local(INDEX_VARIABLE, key_type, span=span), MapType(key_type, value.type)
     return ex.MapComprehension(key, value, generators, type_, span=span)
 
 
