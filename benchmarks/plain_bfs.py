@@ -32,6 +32,7 @@ from unittest.mock import patch
 from modelcheck.compiler.argument_sources import action_guards
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.python_tier.declare import _Declarer
+from modelcheck.compiler.python_tier.observations import find_observations
 from modelcheck.host.resources import tune_runtime
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.lang import Disabled
@@ -244,7 +245,8 @@ def load(target: str) -> Model:
         imported=executed.imported,
         executed=executed,
     )
-    declarer = _Declarer(plain, name, CacheMonitor(StepControl()), [], ())
+    observe = partial(find_observations, installed=[], reads_late_imports=True)
+    declarer = _Declarer(plain, name, CacheMonitor(StepControl()), observe, ())
     loaded = declarer.declare(file, is_refined=False)
     spec: PyObject = loaded.description
 

@@ -191,6 +191,7 @@ class CheckResult:
     the claims that it is declared to violate.  `complete` means that every reachable state was
     explored.  `untested` describes the claims that hold vacuously, and `vacuous` is the part of it
     that concerns liveness: no fair behaviour, a forced fault, or a stuck instance of a process.
+    `mistyped` is the part that concerns comparisons of unrelated types (MC233).
     `not_compiled` lists the lines that are outside the compiled subset; if there are any, `note`
     says what that means for the check.  `slowdowns` lists whatever else left compiled code or
     turned symmetry reduction off, and `slow_path_share` is the fraction of the generated steps that
@@ -218,8 +219,7 @@ class CheckResult:
     not_compiled: tuple[Finding, ...] = ()
     slowdowns: tuple[Slowdown, ...] = ()
     slow_path_share: float = 0.0
-    _mistyped: tuple[str, ...] = field(default=(), compare=False, repr=False)
-    """The part of `untested` that reports MC233, which must not fail a pytest test."""
+    mistyped: tuple[str, ...] = ()
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

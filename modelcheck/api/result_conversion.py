@@ -65,7 +65,7 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
         not_compiled=tuple(map(to_finding, outcome.not_compiled)),
         slowdowns=tuple(map(_convert_slowdown, result.slowdowns)),
         slow_path_share=notes.slow_path_steps(result) / max(1, figures.generated),
-        _mistyped=mistyped,
+        mistyped=mistyped,
     )
 
 

@@ -430,7 +430,7 @@ class SpecTest(pytest.Item):
                 for line in result.untested:
                     if line in result.vacuous:
                         self._warn_without_failing(UntestedWarning(f"vacuous liveness: {line}"))
-                    elif line in result._mistyped:  # noqa: SLF001  # pyrefly: ignore[protected-access]
+                    elif line in result.mistyped:
                         self._warn_without_failing(UntestedWarning(f"vacuous claim: {line}"))
                     else:
                         self.warn(UntestedWarning(f"vacuous claim: {line}"))
