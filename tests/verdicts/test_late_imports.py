@@ -419,3 +419,37 @@ def test_the_gate_accepts_counts_from_before_late_modules_were_analysed(
     write("specs/retry.toml", RELEASED_MANIFEST.format(generated=generated))
     done = mc("gate", spec)
     assert (done.code == 0) == passes, done.text
+
+
+MOCKING = """\
+from unittest.mock import MagicMock, patch
+from bank.account import poll
+from modelcheck import *
+{top}
+class Polls(Spec):
+    count: int = 0
+    @action
+    def step(self):
+        with patch("bank.net.probe", {replacement}):
+            self.count = poll()
+    @invariant
+    def small(self): return self.count < 2
+"""
+POLL = "def poll():\n    from .net import probe\n    from . import late\n    return probe()\n"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("top", "replacement", "code"),
+    [("", "return_value=1", 0), ("", "return_value=2", 12), ("PROBE = MagicMock()", "PROBE", 150)],
+    ids=["holds", "violated", "global"],
+)
+def test_a_magic_mock_does_not_hang_the_search(
+    mc, project: Project, write, top: str, replacement: str, code: int
+) -> None:
+    spec = project("pass")
+    spec.write_text(MOCKING.format(top=top, replacement=replacement))
+    write("src/bank/account.py", POLL)
+    write("src/bank/net.py", "def probe(): return 0")
+    done = mc("check", spec)
+    assert (done.code, "MC407" in done.text) == (code, code == 150), done.text

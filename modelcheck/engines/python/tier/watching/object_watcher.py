@@ -279,6 +279,10 @@ class ObjectWatcher:
         yield from ((cell, variable) for variable, cell in cells if variable != "__class__")
 
     def _visit_instance(self, obj: PyObject, name: str, copies: ShallowCopies) -> Iterator[Named]:
+        # To compare one creates a child mock, and so on without end.
+        if is_a(obj, getattr(sys.modules.get("unittest.mock"), "MagicMixin", ())):
+            problem = f"changes to `{name}`, a `{class_of(obj).__name__}`, cannot be detected"
+            raise Unfreezable(problem, "create it within the step, or use a plain function")
         try:
             shape, children = decompose(obj, keeps_caches=True)
         except UnsupportedObject:
