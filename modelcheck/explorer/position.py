@@ -21,7 +21,7 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.values import Value, format_value
-from modelcheck.report.processes.lanes import fixed_actor
+from modelcheck.report.processes.actors import fixed_actor
 from modelcheck.runner.histories import may_handle_exceptions
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_again, restarted
 from modelcheck.semantics.results.state_analysis import (
@@ -96,7 +96,8 @@ class SteppedModel:
     def fixed_processes(self) -> dict[str, str]:
         """The process that takes every step of an action, where there is one."""
         actors = {action: fixed_actor(self.module, action) for action in self.action_indexes}
-        return {action: actor.name for action, actor in actors.items() if actor is not None}
+        declared = {x.name: x.actor for x in self.module.actions if x.actor is not None}
+        return declared | {name: actor.name for name, actor in actors.items() if actor is not None}
 
     def process(self, step: Step) -> str | None:
         """Return the name of the process that takes a step, as a diagram shows it."""

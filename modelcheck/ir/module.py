@@ -68,6 +68,8 @@ class Action:
     """
     is_fragment: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Whether it is only a part of a step; see `proofs.proof_form.loop_splitting`."""
+    is_by_declared: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether the spec gives `by`.  Otherwise a report may find another actor in a trace."""
     is_by_recipient: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Whether `by` is only the default, and names the one to whom the step is done.
 

@@ -26,7 +26,7 @@ _THREAD_NAME: Final = re.compile(
 )
 """The conventional names of a parameter, or an enum, that identifies a thread."""
 
-_DATA_NAME: Final = re.compile(r"k|key|v|x|n|val|value|item|index|slot|m|msg|message|amount")
+DATA_NAME: Final = re.compile(r"k|key|v|x|n|val|value|item|index|slot|m|msg|message|amount")
 """The conventional names of a parameter that indexes a field, but is not a thread."""
 
 _MAX_ABBREVIATION: Final = 3
@@ -65,7 +65,7 @@ class Threads:
             for name, count in uses.items()
             if count > 1
             and (indexed[name] or not module.has_bodies)
-            and not _DATA_NAME.fullmatch(name)
+            and not DATA_NAME.fullmatch(name)
         }
         self._parameters = {
             action.name: parameter
@@ -88,6 +88,10 @@ class Threads:
     def parameter(self, action: Action) -> Parameter | None:
         """Return the parameter that identifies the thread of `action`, if there is one."""
         return self._parameters.get(action.name)
+
+    def kind(self, parameter: Parameter) -> str:
+        """Return the kind of the threads that a result of `parameter` identifies."""
+        return self._kinds[parameter.name]
 
     def thread(self, action: Action, arguments: Iterable[tuple[str, Value]]) -> Thread | None:
         """Return the thread that takes a step, or `None` if it has no plain thread."""

@@ -233,7 +233,12 @@ def build_action(method: Method, function: Function) -> Action:
         and re.fullmatch(_RECIPIENT, parameter or "")
         and not re.match(_RECEIVES, method.name)
     )
-    return replace(action, may_spin=_may_spin(method), is_by_recipient=is_by_recipient)
+    return replace(
+        action,
+        may_spin=_may_spin(method),
+        is_by_declared=mark.by is not None,
+        is_by_recipient=is_by_recipient,
+    )
 
 
 def _may_spin(method: Method) -> bool:

@@ -20,7 +20,6 @@ from modelcheck.report.html.trace_view import footer_rows
 from modelcheck.report.html.view_model import Cell, StepView, TraceView
 from modelcheck.report.json_values import Json
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
-from modelcheck.report.processes.lanes import ONE_LANE_HINT
 from modelcheck.source.quoting import escape_controls_multiline
 from modelcheck.source.span import SourceFile
 
@@ -95,7 +94,7 @@ def _environment() -> Environment:
         "change_labels": sequence_diagram.step_change_labels,
         "read_label": sequence_diagram.step_read_label,
         "footer_rows": footer_rows,
-        "one_lane_hint": ONE_LANE_HINT,
+        "is_broad": sequence_diagram.is_broad,
         "max_lanes": sequence_diagram.MAX_UNFILTERED_LANES,
         "trace_json": _trace_json,
         "split_words": _WORD_BREAK.split,

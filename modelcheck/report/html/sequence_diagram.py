@@ -12,6 +12,7 @@ from itertools import pairwise
 from math import dist
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from modelcheck.report.processes.envelopes import MAX_LABEL
 from modelcheck.report.traces.state_diff import common_prefix_length
 from modelcheck.source.frozen import frozen
 
@@ -32,8 +33,10 @@ _MIN_CLEARANCE, _DETOUR_OFFSET = 11, 15
 _LOST_FRACTION: Final = 0.7
 """The fraction of its last segment that a lost message's arrow covers."""
 
-_MAX_STEP_LABEL, _MAX_ARROW_LABEL = 28, 16
-"""The maximum lengths of labels, in characters."""
+_MAX_STEP_LABEL: Final = 28
+"""The maximum length of a step's label, in characters."""
+_MAX_NARROW_LABEL: Final = 16
+"""If the label of an arrow is longer, the diagram takes more of the page."""
 
 
 @frozen(slots=True)
@@ -43,19 +46,12 @@ class Arrow:
     It `is_relevant` if it leads to a violating step or to one with key changes.
     """
 
-    what: str
+    name: str
     status: str
     is_relevant: bool
     sent: int
     until: int
     points: tuple[Point, ...]
-
-    @property
-    def name(self) -> str:
-        """The message if it is short, and otherwise its name without the fields."""
-        name = self.what.partition("(")[0]
-        is_named = len(self.what) > _MAX_ARROW_LABEL and name.isidentifier()
-        return name if is_named else truncate_label(self.what, (), _MAX_ARROW_LABEL + 4)
 
     @property
     def is_self_message(self) -> bool:
@@ -65,12 +61,16 @@ class Arrow:
 
 @frozen(slots=True)
 class ArrowLabel:
-    """An arrow's label and its center.  Unless it `is_shown`, only selecting the arrow shows it."""
+    """An arrow's label, centered `shift` pixels to the right of `x` and `y`.
+
+    Unless it `is_shown`, only selecting the arrow shows it.
+    """
 
     text: str
     x: float
     y: float
     is_shown: bool
+    shift: int
 
 
 @frozen(slots=True)
@@ -98,6 +98,11 @@ class Diagram:
     arrow_labels: Mapping[int, ArrowLabel]
 
 
+def is_broad(view: TraceView) -> bool:
+    """Return whether the arrows have long labels, for which the diagram needs more room."""
+    return any(len(message.label) > _MAX_NARROW_LABEL for message in view.messages)
+
+
 def layout_diagram(view: TraceView) -> Diagram:
     """Lay out the lifelines, arrows and labels of a trace."""
     height = len(view.steps) * _ROW_HEIGHT + _BOTTOM_MARGIN
@@ -107,7 +112,8 @@ def layout_diagram(view: TraceView) -> Diagram:
         (_lane_x(view, step_view.lane or 0), step_y(step))
         for step, step_view in enumerate(view.steps)
     ]
-    placer = LabelPlacer(dots, [arrow.points for arrow in arrows])
+    width = _BROAD_WIDTH if is_broad(view) else _WIDTH
+    placer = LabelPlacer(dots, [arrow.points for arrow in arrows], width)
     for arrow in arrows:
         if arrow.status == "lost":
             placer.reserve(f"{arrow.name} lost", arrow.points[-1], is_right=True)
@@ -147,8 +153,7 @@ def _label_arrows(arrows: Sequence[Arrow], placer: LabelPlacer) -> dict[int, Arr
     required, labels = {*first.values()}, dict[int, ArrowLabel]()
     for number in sorted(order, key=lambda index: index not in required):
         text, is_optional = texts[number], number not in required
-        point, is_shown = placer.place_arrow_label(text, number, is_optional=is_optional)
-        labels[number] = ArrowLabel(text, *point, is_shown)
+        labels[number] = placer.place_arrow_label(text, number, is_optional=is_optional)
     return labels
 
 
@@ -185,7 +190,8 @@ def _layout_arrow(view: TraceView, message: Message, height: int) -> Arrow:
     is_relevant = status == "got" and (
         until in view.violating_steps or bool(view.steps[until].key_changes)
     )
-    return Arrow(message.what, status, is_relevant, message.sent, until, tuple(points))
+    name = truncate_label(message.label or message.what, (), MAX_LABEL + 2)
+    return Arrow(name, status, is_relevant, message.sent, until, tuple(points))
 
 
 def _detour_points(view: TraceView, start: Point, end: Point) -> list[Point]:
@@ -210,8 +216,8 @@ def _detour_points(view: TraceView, start: Point, end: Point) -> list[Point]:
 
 _CHAR_WIDTH, _SMALL_CHAR_WIDTH = 7.23, 6.33
 """The width in pixels of a character of a step's label, and of an arrow's."""
-_WIDTH: Final = 345
-"""The assumed width of the diagram in pixels."""
+_WIDTH, _BROAD_WIDTH = 345, 480
+"""The assumed width of the diagram in pixels, and of one that `is_broad`."""
 _LABEL_HEIGHT: Final = 17
 _BESIDE, _BELOW, _ABOVE = 8, 4, -21
 """A label's offset from its dot: horizontal, and vertical when below or above."""
@@ -245,11 +251,12 @@ class StepLabel:
 class LabelPlacer:
     """Places one label at a time, avoiding the `dots`, the `lines` and the earlier labels."""
 
-    def __init__(self, dots: Iterable[Point], lines: Sequence[Sequence[Point]]) -> None:
-        self._lines = [[*map(_to_pixels, line)] for line in lines]
+    def __init__(self, dots: Iterable[Point], lines: Sequence[Sequence[Point]], width: int) -> None:
+        self._width = width
+        self._lines = [[*map(self._to_pixels, line)] for line in lines]
         self._boxes: defaultdict[int, list[_Box]] = defaultdict(list)
         self._segments: defaultdict[int, list[tuple[int, Point, Point]]] = defaultdict(list)
-        for x, y in map(_to_pixels, dots):
+        for x, y in map(self._to_pixels, dots):
             self._occupy((x - 8, y - 8, x + 8, y + 8))
         for number, line in enumerate(self._lines):
             for start, end in pairwise(line):
@@ -259,12 +266,12 @@ class LabelPlacer:
 
     def reserve(self, text: str, point: Point, *, is_right: bool) -> None:
         """Keep later labels clear of a fixed text beside `point`."""
-        (x, y), width = _to_pixels(point), len(text) * _CHAR_WIDTH + 10
+        (x, y), width = self._to_pixels(point), len(text) * _CHAR_WIDTH + 10
         self._occupy((x, y - 7, x + width, y + 7) if is_right else (x - width, y - 7, x, y + 7))
 
     def place_step_label(self, text: str, dot: Point, *, prefers_left: bool) -> StepLabel:
         """Place a box at a corner of `dot`, preferably below it."""
-        (x, y), width = _to_pixels(dot), round(len(text) * _CHAR_WIDTH) + 10
+        (x, y), width = self._to_pixels(dot), round(len(text) * _CHAR_WIDTH) + 10
         sides = (-_BESIDE - width, _BESIDE) if prefers_left else (_BESIDE, -_BESIDE - width)
         boxes = {
             (x + side, y + level, x + side + width, y + level + _LABEL_HEIGHT): (side, level)
@@ -275,13 +282,16 @@ class LabelPlacer:
         self._occupy(box)
         return StepLabel(text, *boxes[box], width)
 
-    def place_arrow_label(self, text: str, line: int, *, is_optional: bool) -> tuple[Point, bool]:
-        """Return the center of a label on a line, and whether the label is to be shown.
+    def place_arrow_label(self, text: str, line: int, *, is_optional: bool) -> ArrowLabel:
+        """Place a label on a line.
 
         An optional label is shown only if it hides nothing.
         """
         half, points = len(text) * _SMALL_CHAR_WIDTH / 2 + 2, self._lines[line]
-        shift = half + 20 if points[0][0] == points[-1][0] else 0  # beside a message to oneself
+        shift = 0.0
+        if points[0][0] == points[-1][0]:  # beside a message to oneself
+            has_room = points[0][0] + 2 * half + 20 <= self._width + 10
+            shift = half + 20 if has_room else -half - 6
         best: tuple[int, _Box] | None = None
         for x, y in _points_along(points):
             box = x + shift - half, y - 6, x + shift + half, y + 6
@@ -292,7 +302,11 @@ class LabelPlacer:
         cost, box = best or (0, (0, 0, 0, 0))
         if is_shown := not (cost and is_optional):
             self._occupy(box)
-        return (round((box[0] + half - shift) * 100 / _WIDTH, 2), round(box[1] + 6)), is_shown
+        x = round((box[0] + half - shift) * 100 / self._width, 2)
+        return ArrowLabel(text, x, round(box[1] + 6), is_shown, round(shift))
+
+    def _to_pixels(self, point: Point) -> Point:
+        return point[0] * self._width / 100, point[1]
 
     def _occupy(self, box: _Box) -> None:
         for band in _bands(box[1], box[3]):
@@ -304,7 +318,7 @@ class LabelPlacer:
         bands = _bands(top, bottom)
         boxes = {other for band in bands for other in self._boxes[band]}
         over = sum(a < right and left < c and b < bottom and top < d for a, b, c, d in boxes)
-        beyond = (left < 0) + (right > _WIDTH + 40) + (top < 0)
+        beyond = (left < 0) + (right > self._width + 40) + (top < 0)
         crossed = {
             number
             for band in bands
@@ -316,10 +330,6 @@ class LabelPlacer:
 
 def _bands(top: float, bottom: float) -> range:
     return range(int(top // _BAND_HEIGHT), int(bottom // _BAND_HEIGHT) + 1)
-
-
-def _to_pixels(point: Point) -> Point:
-    return point[0] * _WIDTH / 100, point[1]
 
 
 def _points_along(line: Sequence[Point]) -> Iterator[Point]:
@@ -356,15 +366,19 @@ _CUT_POINTS: Final = re.compile(r"(?<=[(\[{ ])(?=[^ ])")
 """The positions where a label that is cut at the front may begin."""
 
 
-_LINE_WIDTH: Final = 37
-"""The number of characters on a line beside the diagram."""
+_LINE_WIDTH, _BROAD_LINE_WIDTH = 37, 50
+"""The number of characters on a line beside the diagram, and beside one that `is_broad`."""
 _FAULT_TAG_WIDTH: Final = 6
 """The width of the "fault" tag."""
 
 
+def _line_width(view: TraceView) -> int:
+    return _BROAD_LINE_WIDTH if is_broad(view) else _LINE_WIDTH
+
+
 def step_arguments_label(view: TraceView, step: StepView) -> str:
     """Return the step's arguments, truncated to fit after its action."""
-    width = _LINE_WIDTH - len(step.action) - 2 - step.is_fault * _FAULT_TAG_WIDTH
+    width = _line_width(view) - len(step.action) - 2 - step.is_fault * _FAULT_TAG_WIDTH
     taken = _records_at(view, step, "taken")
     text = _without_shown(step.arguments, taken, width)
     alike = (other.arguments for other in view.steps if other.action == step.action)
@@ -374,13 +388,21 @@ def step_arguments_label(view: TraceView, step: StepView) -> str:
 
 
 def step_change_labels(view: TraceView, step: StepView) -> list[str]:
-    """Return a truncated line for each change that is not the step's label in the diagram."""
+    """Return truncated lines with the changes that are not the step's label in the diagram."""
     sent, taken = _records_at(view, step, "sent"), _records_at(view, step, "taken")
     changes = [*step.key_changes[1:], *step.other_changes]
     if not step.cited:  # Only two lines fit, so what is sent goes first, and a mere receipt last.
         changes.sort(key=lambda x: any(f"- {m}" in x for m in taken) - any(m in x for m in sent))
-    texts = (_without_shown(change, sent, _LINE_WIDTH) for change in changes)
-    return [truncate_label(text, _all_changes(view), _LINE_WIDTH) for text in texts]
+    width = _line_width(view)
+    texts = (_without_shown(change, sent, width) for change in changes)
+    lines: list[str] = []
+    for text in texts:
+        fits = lines and view.messages and not step.cited and len(f"{lines[-1]}; {text}") <= width
+        if fits:
+            lines[-1] += f"; {text}"
+        else:
+            lines.append(truncate_label(text, _all_changes(view), width))
+    return lines
 
 
 def _records_at(view: TraceView, step: StepView, end: str) -> list[str]:

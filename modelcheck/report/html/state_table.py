@@ -5,9 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import pairwise
 from typing import TypeAlias
 
 from modelcheck.ir import values as val
@@ -25,6 +24,8 @@ from modelcheck.semantics.trace import State
 from modelcheck.source.frozen import frozen
 
 _Path: TypeAlias = tuple[Value | locations.Selector, ...]
+NodeColumns: TypeAlias = Mapping[str, Mapping[Value, str]]
+"""The name of the node that owns each entry, by field and key."""
 
 
 @frozen(slots=True)
@@ -45,11 +46,11 @@ def cell_paths(
     states: Sequence[State],
     read: Collection[str],
     threads: Threads,
-    acting: Sequence[Thread | None] = (),
+    columns: NodeColumns,
 ) -> tuple[CellPath, ...]:
     """Return the cells of the state tables for a trace with these `states`, at least one.
 
-    `read` names the fields that the claim reads.  `acting` has the thread of each step.
+    `read` names the fields that the claim reads.  `columns` has the fields with an entry for each node.
     """
     paths: list[CellPath] = []
     for number, (field, value) in enumerate(zip(module.fields, states[0], strict=True)):
@@ -59,7 +60,7 @@ def cell_paths(
             continue
         cells = [*_expand_map(field.name, field.type, value, ())]
         if len(cells) == 1 and not cells[0][1]:
-            cells = _thread_columns(field, [x[number] for x in states], threads, acting) or cells
+            cells = _thread_columns(field, [x[number] for x in states], threads, columns) or cells
         whole: list[CellPath] = []
         for row, column, sort, inner, path in cells:
             empty = "[]" if isinstance(inner, ListType) else "{}"
@@ -105,7 +106,7 @@ def _record_keys(value: Value | locations.Absent) -> _Path:
 
 
 def _thread_columns(
-    field: Field, values: Sequence[Value], threads: Threads, acting: Sequence[Thread | None]
+    field: Field, values: Sequence[Value], threads: Threads, columns: NodeColumns
 ) -> list[tuple[str, str, str, Type, _Path]]:
     """Spread a map, or a list of constant length, over columns if threads are its keys."""
     match field.type, values[0]:
@@ -118,28 +119,15 @@ def _thread_columns(
             return []
     if len(keys) > MAX_THREADS:
         return []
-    kind = threads.indexing_kind(field.name) or _owning_kind(field.name, keys, values, acting)
-    if kind is None:
+    known, kind = columns.get(field.name, {}), threads.indexing_kind(field.name)
+    if keys <= known.keys():
+        names = {key: known[key] for key in val.sorted_canonically(keys)}
+    elif kind is not None:
+        names = {key: threads.format(Thread(kind, key)) for key in val.sorted_canonically(keys)}
+    else:
         return []
-    names = {key: threads.format(Thread(kind, key)) for key in val.sorted_canonically(keys)}
     table = ", ".join(names.values())
     return [(field.name, name, table, inner, (key,)) for key, name in names.items()]
-
-
-def _owning_kind(
-    field: str, keys: Collection[Value], values: Sequence[Value], acting: Sequence[Thread | None]
-) -> str | None:
-    """Return the kind of the threads that change the field, if each changes only its own entry."""
-    kinds: set[str] = set()
-    for (before, after), thread in zip(pairwise(values), acting[1:], strict=False):
-        if before != after:
-            for key in keys:
-                entry = locations.Location(field, (key,))
-                if entry.value_in(before) != entry.value_in(after):
-                    if thread is None or thread.value != key:
-                        return None
-                    kinds.add(thread.kind)
-    return kinds.pop() if len(kinds) == 1 else None
 
 
 def _expand_map(

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Final
 
-from modelcheck.ir.module import NO_BODY, Action, Claim, Module, Typed
+from modelcheck.ir.module import NO_BODY, Claim, Module, Typed
 from modelcheck.ir.processes import Instance
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import Atom, Value
@@ -18,12 +18,12 @@ from modelcheck.report.explanations.source_text import (
 )
 from modelcheck.report.html import view_model
 from modelcheck.report.html.sequence_diagram import drop_idle_lanes
-from modelcheck.report.html.state_table import CellPath, cell_paths, cell_values
+from modelcheck.report.html.state_table import CellPath, NodeColumns, cell_paths, cell_values
 from modelcheck.report.phrases import cycle_shift_text, first_paragraph
 from modelcheck.report.processes import lanes
 from modelcheck.report.processes.data_flow import contended_fields, fields_read, trace_reads
+from modelcheck.report.processes.interaction import Interaction
 from modelcheck.report.processes.locations import Location, Selector
-from modelcheck.report.processes.messages import infer_messages
 from modelcheck.report.processes.python_tier import source_reads, with_observed_types
 from modelcheck.report.processes.step_facts import Execution, StepAnalyser
 from modelcheck.report.traces.choice_labels import choice_lines
@@ -127,12 +127,17 @@ class _ViewBuilder:
         context: TraceContext,
         analyser: StepAnalyser,
     ) -> None:
-        facts, threads = analyser.analyse(trace), analyser.threads
+        self._interaction = interaction = Interaction(
+            analyser, trace, context.actors, context.processes
+        )
+        facts, threads, actors = interaction.facts, analyser.threads, interaction.actors
         module = with_observed_types(module, trace)
         self._module, self._trace, self._context = module, trace, context
         self._facts, self._threads = facts, threads
         self._claim_fields = _claim_fields(module, sources, context.functions)
-        self._paths = _shown_paths(module, trace, self._claim_fields, threads)
+        self._paths = _shown_paths(
+            module, trace, self._claim_fields, threads, interaction.names.columns
+        )
         self._cells = cell_values(self._paths, (step.state for step in trace.steps))
 
         claims = module.evaluated_claims()
@@ -141,11 +146,7 @@ class _ViewBuilder:
         self._snippets = SnippetTable(sources)
         """Grows while the steps are built, which refer to its snippets by index."""
 
-        actors = context.actors or lanes.infer_actors(module, trace, facts, threads)
-        self._actors = actors
-        self._participants = lanes.trace_participants(
-            module, trace, actors, threads, context.processes
-        )
+        self._actors, self._participants = actors, interaction.participants
         faults = {module.fields[number].name for number, _, _ in lanes.fault_fields(module)}
         self._key_fields = (context.fields | context.cycling) - faults
         """The fields whose changes are the main label of a step."""
@@ -171,7 +172,8 @@ class _ViewBuilder:
         return view_model.TraceView(
             lanes=lanes.build_lanes(module, trace, actors, participants, context.binding),
             steps=steps,
-            messages=infer_messages(module, trace, self._facts, actors, participants),
+            messages=self._interaction.messages,
+            lane_hint=lanes.lane_hint(module, trace, actors),
             places=tuple(path.place for path in self._paths),
             snippets=tuple(self._snippets.snippets),
             timelines=context.timelines,
@@ -194,7 +196,7 @@ class _ViewBuilder:
             action = module.action(step.action)
             function, is_fault = action.function, action.fault
             lane = len(self._participants) if actor is None else self._participants.index(actor)
-            arguments = _arguments_text(action, step, actor, self._threads)
+            arguments = self._interaction.arguments_text(number)
             first = [*cited, *exception_lines(module, step)]
             keys = _key_changes(first, changes, self._key_fields, self._contended)
         minor = [
@@ -219,6 +221,15 @@ class _ViewBuilder:
             waiting=tuple(_waiting_lines(module, step, self._threads, self._snippets)),
         )
 
+    def _is_own_state(self, path: CellPath, number: int) -> bool:
+        """Return whether a cell is of the node that takes a step, in a trace with messages."""
+        actor, place, interaction = self._actors[number], path.place, self._interaction
+        if actor is None or not interaction.messages:
+            return False
+        is_channel = Location(place.field, path.path).collection in interaction.inference.channels
+        owner = interaction.inference.aliases.get(place.field, place.field)
+        return not is_channel and actor.name in {place.column, owner}
+
     def _changes(self, number: int, resumed: Instance | None) -> list[tuple[str, str]]:
         """Return the field and text of each change that may label step `number`."""
         module, steps, paths, cells = self._module, self._trace.steps, self._paths, self._cells
@@ -226,6 +237,7 @@ class _ViewBuilder:
         labelled = [  # A reset to the initial value says little about a cycle.
             path.place.is_read
             or bool(module.processes)
+            or self._is_own_state(path, number)
             or (path.place.field in self._context.cycling and cell != initial)
             for path, cell, initial in zip(paths, new_cells, cells[0], strict=False)
         ]
@@ -233,6 +245,11 @@ class _ViewBuilder:
         diff = diff_states(module.field_names(), old, new) if old and new else ()
         actor = self._actors[number]
         changes = [*_describe_cell_changes(paths, labelled, old_cells, new_cells, actor, diff)]
+        if self._interaction.messages:  # The lane says whose object it is.
+            own = (path for path in paths if self._is_own_state(path, number))
+            prefixes = {_object_prefix(path) for path in own}
+            changes = [(field, _without_prefix(text, prefixes)) for field, text in changes]
+            changes.sort(key=lambda change: change[0] not in self._claim_fields)
         if module.processes:  # Every field is labelled, so those of the claim go first.
             changes.sort(key=lambda change: change[0] not in self._claim_fields)
         if resumed is not None:  # Say where the process arrives, not how its frame changes.
@@ -241,6 +258,16 @@ class _ViewBuilder:
             if new:
                 changes.append((own, arrival_text(module, steps[number])))
         return changes
+
+
+def _object_prefix(path: CellPath) -> str:
+    """Return `nodes[1].` for the cell `nodes[1].term`, and `leader.` for `leader.term`."""
+    keys = takewhile(lambda key: not isinstance(key, Selector), path.path)
+    return f"{Location(path.place.field, tuple(keys)).name}."
+
+
+def _without_prefix(text: str, prefixes: Collection[str]) -> str:
+    return next((text.removeprefix(x) for x in prefixes if text.startswith(x)), text)
 
 
 def _claim_fields(
@@ -254,31 +281,13 @@ def _claim_fields(
 
 
 def _shown_paths(
-    module: Typed, trace: Trace, read: frozenset[str], threads: Threads
+    module: Typed, trace: Trace, read: frozenset[str], threads: Threads, columns: NodeColumns
 ) -> tuple[CellPath, ...]:
     """Return the cells of the state table.  A field in `read` is never hidden."""
     states = trace.states
-    acting = [
-        None if step.action is None else threads.thread(module.action(step.action), step.arguments)
-        for step in trace.steps
-    ]
-    paths = cell_paths(module, states, read, threads, acting) if states else ()
+    paths = cell_paths(module, states, read, threads, columns) if states else ()
     hidden = hidden_fields(module, trace.steps[0]) - read
     return tuple(path for path in paths if path.place.field not in hidden)
-
-
-def _arguments_text(action: Action, step: Step, actor: Atom | None, threads: Threads) -> str:
-    """Return the arguments of a step, without the one that its lane already shows."""
-    by = action.by
-    thread = threads.parameter(action)
-    if thread and actor == lanes.thread_lane(threads, action, step.arguments):
-        by = thread.name
-    shows_all = actor is None or action.is_by_recipient
-    return ", ".join(
-        action.argument_text(name, value)
-        for name, value in step.arguments
-        if shows_all or name != by
-    )
 
 
 def _event_texts(

@@ -103,6 +103,8 @@ class TraceView:
     lost: int | None = None
     higher: str = ""
     """How the monotonic values rise in each pass of the loop, as the end of a sentence."""
+    lane_hint: str = ""
+    """How to give a lane to the steps that have none."""
     first: int = 0
     """The number of the first step, if earlier ones are left out."""
 

@@ -80,6 +80,22 @@ class Location:
         """The field and the path, as in `accounts[1].balance`."""
         return self.field + "".join(map(path_text, self.path))
 
+    @property
+    def collection(self) -> str:
+        """The name without the keys, as in `accounts.balance`."""
+        return self.field + "".join(path_text(x) for x in self.path if isinstance(x, Selector))
+
+    @property
+    def keys(self) -> tuple[Value, ...]:
+        """The keys on the path; `links[a, b]` has two, like `links[a][b]`."""
+        keys: list[Value] = []
+        for key in self.path:
+            if isinstance(key, val.Record) and val.is_tuple(key.type_name):
+                keys += key.values
+            elif not isinstance(key, Selector):
+                keys.append(key)
+        return tuple(keys)
+
     def describe(self, value: Value | Absent) -> str:
         """Return `pc[0] = 3`, `Node1 not in waiting` or `votes[Node1] is absent`."""
         name = self.name

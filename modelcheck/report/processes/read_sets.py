@@ -18,10 +18,9 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import children, is_expr
 from modelcheck.ir.types import BOOL
-from modelcheck.ir.values import Record, Value, format_selector
+from modelcheck.ir.values import Value, format_selector
 from modelcheck.report.processes.locations import (
     StateItem,
-    collection_items,
     is_scalar,
     nested_items,
     updated_place,
@@ -40,11 +39,8 @@ from modelcheck.semantics.trace import State, Step
 
 def step_read_set(module: Module, before: State, step: Step) -> tuple[StateItem, ...]:
     """Return the distinct items that `step` reads in `before`; tests for absence do not count."""
-    if step.action is None:
+    if step.action is None or not module.has_bodies:
         return ()
-    if not module.has_bodies:  # Assume that it reads the records among its arguments.
-        records = [value for _, value in step.arguments if isinstance(value, Record)]
-        return tuple(item for item in collection_items(module, before) if item.value in records)
     fields = named_fields(module, before)
     start = Env(fields, dict(step.arguments), choices=RecordedChoices(step.choices))
     items: dict[StateItem, StateItem] = {}

@@ -18,6 +18,7 @@ from modelcheck.ir.stmt import Assign, FieldPlace, For, Function, If, KeyPlace, 
 from modelcheck.ir.traversal import Node, is_expr, replace_children, walk
 from modelcheck.ir.types import BOOL
 from modelcheck.ir.values import Value
+from modelcheck.passes.effects import block_effects
 from modelcheck.report.processes import locations
 from modelcheck.report.processes.read_sets import step_read_set
 from modelcheck.report.traces.choice_labels import Choice, ChoiceLabeler
@@ -69,6 +70,13 @@ class StepFacts:
         """The scalar map entries that the step writes, and those that it replaces or removes."""
         old, new = (locations.scalar_entries(self._module, state) for state in self._changed_fields)
         return new - old, old - new
+
+    @cached_property
+    def writes_several_fields(self) -> bool:
+        """Whether the step's action is known to write more than one field, in this step or another."""
+        name, module = self._step.action, self._module
+        body = module.action(name).function.body if name and module.has_bodies else ()
+        return len(block_effects(body).fields) > 1
 
     @cached_property
     def thread(self) -> Value:

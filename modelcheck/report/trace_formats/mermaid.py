@@ -9,7 +9,8 @@ from typing import Final
 
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes import lanes
-from modelcheck.report.processes.messages import Message, infer_messages
+from modelcheck.report.processes.interaction import Interaction
+from modelcheck.report.processes.messages import Message
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines
@@ -30,16 +31,17 @@ _STEP_WIDTH: Final = 32
 def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
     module, trace = selected.module, selected.trace
-    analyser = StepAnalyser(module)
-    facts = analyser.analyse(trace)
-    actors = lanes.infer_actors(module, trace, facts, analyser.threads)
-    participants = lanes.trace_participants(module, trace, actors, analyser.threads)
-    messages = infer_messages(module, trace, facts, actors, participants)
+    interaction = Interaction(StepAnalyser(module), trace)
+    actors, participants, messages = (
+        interaction.actors,
+        interaction.participants,
+        interaction.messages,
+    )
     columns = lanes.build_lanes(module, trace, actors, participants, selected.binding)
     names = [column.name for column in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
-    if trace.depth > 1 and not participants:
-        rows.append(f"%% {lanes.ONE_LANE_HINT}")
+    if hint := lanes.lane_hint(module, trace, actors):
+        rows.append(f"%% {hint}")
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         if step.action is not None:
             rows += [_message_arrow(message) for message in messages if message.taken == number]

@@ -41,6 +41,7 @@ NON_SEMANTIC_FIELDS = {
     "record_styles",
     "may_spin",  # derived from "processes"; a store drops the liveness facts of another build
     "is_fragment",  # set only inside a proof, on a module that has no digest
+    "is_by_declared",  # only for reports
     "is_by_recipient",  # only for reports
     "follows_lists",  # only steers the front end, whose result the digest covers
     "is_while",  # the loop's body, which the digest covers, ends as a `while` does

@@ -1,0 +1,192 @@
+"""Read a message as engineers write one: its addresses, its kind and its other values."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final, TypeGuard
+
+from modelcheck.ir import values as val
+from modelcheck.ir.values import Atom, Record, Value, format_value
+from modelcheck.source.frozen import frozen
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+_SUFFIX: Final = r"(_?(id|node|node_?id|addr|address|name|host|peer))?"
+SENDER: Final = re.compile(rf"m?(src|source|sender|fro?m_?){_SUFFIX}", re.IGNORECASE)
+"""The conventional names of a field or a parameter for the sender.  TLA+ specs add an `m`."""
+RECIPIENT: Final = re.compile(
+    rf"m?(dst|dest|destination|to|receiver|recipient|addressee){_SUFFIX}", re.IGNORECASE
+)
+_TARGET: Final = re.compile(rf"target{_SUFFIX}", re.IGNORECASE)
+"""This may also name the subject of a message, such as the node to be probed."""
+
+_KIND: Final = re.compile(r"(m|msg_?|message_?)?(kind|type_?|typ|tag|op|verb|cmd)", re.IGNORECASE)
+_ENVELOPES: Final = ("Packet", "Envelope", "Message", "Msg", "Datagram", "Frame")
+_BODIES: Final = ("body", "payload", "msg", "message")
+_HEADERS: Final = ("header", "hdr", "head")
+_EVERYONE: Final = ("*", "all", "ALL", "broadcast", "")
+
+MAX_LABEL: Final = 30
+"""The most characters on an arrow."""
+
+
+def is_identifier(value: object) -> TypeGuard[Atom | int | str]:
+    """Return whether a value can identify a node."""
+    return isinstance(value, (Atom, int, str)) and not isinstance(value, bool)
+
+
+def message_fields(message: Value) -> dict[str, Value]:
+    """Return the fields of a record, a tuple or a dict, with those of its header; else none."""
+    match message:
+        case Record(_, names, values):
+            fields = dict(zip(names, values, strict=True))
+        case val.MapValue(items):
+            fields = {key: value for key, value in items if isinstance(key, str)}
+        case _:
+            return {}
+    for name in _HEADERS:
+        if isinstance(fields.get(name), Record):
+            fields = message_fields(fields.pop(name)) | fields
+    return fields
+
+
+def named_sender(fields: Mapping[str, Value]) -> Value:
+    """Return the value of the field or argument that is named like a sender, or `None`."""
+    return _first_named(SENDER, fields)
+
+
+def named_recipient(fields: Mapping[str, Value]) -> Value:
+    """Return the value of the field or argument that is named like a recipient, or `None`."""
+    recipient = _first_named(RECIPIENT, fields)
+    if recipient is None and named_sender(fields) is not None:
+        return _first_named(_TARGET, fields)
+    return recipient
+
+
+def is_recipient_name(name: str) -> bool:
+    """Return whether `named_recipient` may take its result from a field with this name."""
+    return any(pattern.fullmatch(name) for pattern in (RECIPIENT, _TARGET))
+
+
+def _first_named(pattern: re.Pattern[str], fields: Mapping[str, Value]) -> Value:
+    named = (value for name, value in fields.items() if pattern.fullmatch(name))
+    return next((x for x in named if is_identifier(x) and x not in _EVERYONE), None)
+
+
+@frozen(slots=True)
+class Contents:
+    """A message without its addresses: its `kind`, its other `fields` and its whole `text`."""
+
+    kind: str
+    fields: tuple[tuple[str, Value], ...]
+    text: str
+
+
+def message_contents(
+    message: Value, addresses: Collection[str], styles: Mapping[str, val.RecordStyle]
+) -> Contents:
+    """Return the contents of a record, a tuple or a dict, without the fields in `addresses`.
+
+    `Message(PROMISE, 1, 0, ballot)` becomes `PROMISE(ballot=2)`, and `Packet(1, 0, 4, Append(1))`
+    becomes `Append(1), seq=4`.  The kind is "" if nothing says it.
+    """
+    type_name = message.type_name if isinstance(message, Record) else ""
+    is_anonymous = not type_name or val.is_tuple(type_name) or val.is_dict_name(type_name)
+    fields = message_fields(message)
+    defaults = styles.get(type_name, val.RecordStyle()).defaults
+    rest = {name: value for name, value in fields.items() if name not in addresses}
+    for name, body in rest.items():
+        is_envelope = is_anonymous or type_name in _ENVELOPES
+        # One sign is not enough: the class of `Accept(ballot, payload)` matters.
+        if message_fields(body) and sum((is_envelope, name in _BODIES, len(rest) == 1)) > 1:
+            inner = message_contents(body, (), styles)
+            if inner.kind and _kind_field(rest) is None:
+                headers = [(key, value) for key, value in rest.items() if key != name]
+                text = ", ".join([inner.text, *_field_texts(headers)])
+                return Contents(inner.kind, (*inner.fields, *headers), text)
+    kind = "" if is_anonymous else type_name
+    if (name := _kind_field(rest)) is not None:
+        tag = _word(rest.pop(name))
+        kind = tag if is_anonymous or type_name.endswith(_ENVELOPES) else f"{kind} {tag}"
+    shown = [(name, x) for name, x in rest.items() if (name, format_value(x)) not in defaults]
+    # An atom or a record says what it is, but `Vote(1, True)` does not.
+    needs_names = len(shown) > 1 and any(isinstance(value, int | None) for _, value in shown)
+    if len(rest) == len(fields) and not needs_names:
+        return Contents(kind, tuple(shown), format_value(message))
+    text = f"{kind}({', '.join(_field_texts(shown))})" if shown or not kind else kind
+    return Contents(kind, tuple(shown), text)
+
+
+def message_kind(message: Value) -> str:
+    """Return the kind of a message, or "" if nothing says it."""
+    return message_contents(message, (), {}).kind
+
+
+def _kind_field(fields: Mapping[str, Value]) -> str | None:
+    """Return the field that is named like a kind, or else the first word in a tuple."""
+    words = [name for name, value in fields.items() if isinstance(value, (str, Atom))]
+    named = [name for name in words if _KIND.fullmatch(name)]
+    return next(iter(named or filter(str.isdecimal, words[:1])), None)
+
+
+def _word(value: Value) -> str:
+    return format_value(value).strip('"')
+
+
+def _field_texts(fields: Iterable[tuple[str, Value]]) -> list[str]:
+    """Format fields by name, unless the value's class says the same, as in `Ballot(1, 2)`."""
+    return [
+        format_value(value)
+        if isinstance(value, Atom | Record) and value.type_name.lower() == name
+        else _named(name, format_value(value))
+        for name, value in fields
+    ]
+
+
+def _named(name: str, text: str) -> str:
+    return text if name.isdecimal() else f"{name}={text}"
+
+
+def short_labels(messages: Sequence[Contents]) -> list[str]:
+    """Return a label for each message: its kind, and as many of its values as fit.
+
+    Those that differ between messages of the same kind go first.
+    """
+    values: dict[tuple[str, str], set[Value]] = {}
+    counts: dict[tuple[str, str], int] = {}
+    distinct = dict.fromkeys(messages)
+    for message in distinct:
+        for name, value in (("", None), *message.fields):
+            values.setdefault((message.kind, name), set()).add(value)
+            counts[message.kind, name] = counts.get((message.kind, name), 0) + 1
+    # A field that some messages of the kind leave at its default differs too.
+    varying = {key for key in values if len(values[key]) > 1 or counts[key] < counts[key[0], ""]}
+    labels = {message: _short_label(message, varying) for message in distinct}
+    return [labels[message] for message in messages]
+
+
+def _short_label(message: Contents, varying: Collection[tuple[str, str]]) -> str:
+    if len(message.text) <= MAX_LABEL or not message.fields:
+        return message.text
+    texts = {name: _compact(value) for name, value in message.fields}
+    telling = [name for name in texts if (message.kind, name) in varying]
+    label = " ".join([message.kind, *(_named(name, texts[name]) for name in telling)])
+    if len(label) > MAX_LABEL:
+        return " ".join([message.kind, *(texts[name] for name in telling)]).strip()
+    for name, text in texts.items():
+        longer = f"{label} {_named(name, text)}"
+        if name not in telling and len(longer) <= MAX_LABEL:
+            label = longer
+    return label.strip()
+
+
+def _compact(value: Value) -> str:
+    """Format a value without the names of its records and of their fields."""
+    match value:
+        case Record(values=parts):
+            return f"({','.join(map(_compact, parts))})"
+        case tuple() if not isinstance(value, val.Text):
+            return f"[{','.join(map(_compact, value))}]"
+        case _:
+            return format_value(value)

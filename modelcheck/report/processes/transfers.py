@@ -1,0 +1,282 @@
+"""Follow each element of a collection from the step that adds it to the step that takes it.
+
+This says nothing yet about nodes: a transfer may be a message, or stay within one node.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.values import Record, Value, is_tuple
+from modelcheck.report.processes.envelopes import message_fields, named_recipient, named_sender
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+    from modelcheck.ir.module import Module
+    from modelcheck.report.processes.changes import Changes, Element
+    from modelcheck.report.processes.step_facts import StepFacts
+    from modelcheck.semantics.trace import Step, Trace
+
+_WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
+_RECEIVES: Final = re.compile(
+    r"(receive|recv|rcv|deliver|consume|handle|dispatch|poll|serve|collect|arrive)s?|on"
+)
+_DROPS: Final = re.compile(r"(drop|lose|discard)s?|loss|lost")
+_INTERRUPTS: Final = re.compile(
+    r"(crash|restart|reboot|kill|fail|disconnect|reconnect|partition|reset|close|break|cut|expire"
+    r"|purge|timeout|duplicate|dup|resend|retransmit|retry|delay|reorder)(e?s)?"
+)
+"""A step with such a name does something to a message other than receive it."""
+
+
+def _is_named(action: str | None, pattern: re.Pattern[str]) -> bool:
+    words = _WORD.findall((action or "").rpartition(".")[2])
+    return any(pattern.fullmatch(word.lower()) for word in words)
+
+
+def is_named_receipt(action: str | None) -> bool:
+    """Return whether an action's name says that it receives a message."""
+    return _is_named(action, _RECEIVES)
+
+
+def is_named_drop(action: str | None) -> bool:
+    """Return whether an action's name says that it drops a message."""
+    return _is_named(action, _DROPS) and not is_named_receipt(action)
+
+
+@dataclass(slots=True)
+class Transfer:
+    """An element that step `sent` added; 0 for the initial state.
+
+    Step `ended` takes it, or loses it if `is_lost`.  If that is `None`, it is there at the end and
+    was never taken.  An element that stays in its collection has a transfer for each step that
+    takes it.  One that is removed in any other way, as by a filter for dead messages, has none.
+    """
+
+    element: Element
+    sent: int
+    ended: int | None = None
+    is_lost: bool = False
+    stays: bool = False
+
+    @property
+    def is_taken(self) -> bool:
+        """Whether a step has received the element."""
+        return self.ended is not None and not self.is_lost
+
+
+class _Evidence(IntEnum):
+    """Why a removed element may be what its step receives, the strongest reason first."""
+
+    ARGUMENT = 0
+    RECORD_AT_HEAD = 1
+    PARTS_ARE_ARGUMENTS = 2
+    OTHER = 3
+
+
+def trace_transfers(
+    module: Module, trace: Trace, changes: Sequence[Changes], facts: Sequence[StepFacts]
+) -> list[Transfer]:
+    """Return the transfers of a trace, given the `changes` and `facts` of each step."""
+    tracker = _Tracker(module, trace, changes, facts)
+    for number in range(1, len(trace.steps)):
+        tracker.follow(number)
+    last = dict(zip(module.field_names(), trace.states[-1], strict=True)) if trace.states else {}
+    read = {(x.element, x.sent) for x in tracker.ended if x.stays}
+    remaining = [
+        Transfer(element, sent)
+        for element, senders in tracker.pending.items()
+        for sent in senders
+        # It may have gone with its container, as when a connection is replaced.
+        if (element, sent) not in read and element.is_in(last[element.place.field])
+    ]
+    return [*tracker.ended, *remaining]
+
+
+class _Tracker:
+    """`pending` has the steps that added the copies of each element, the oldest first."""
+
+    def __init__(
+        self, module: Module, trace: Trace, changes: Sequence[Changes], facts: Sequence[StepFacts]
+    ) -> None:
+        self._module, self._steps = module, trace.steps
+        self._changes, self._facts = changes, facts
+        self.pending: defaultdict[Element, list[int]] = defaultdict(list)
+        self._by_value: defaultdict[Value, list[Element]] = defaultdict(list)
+        self.ended: list[Transfer] = []
+        pairs = [*zip(trace.steps, changes, strict=True)]
+        self._taken_by_argument = {
+            element.place.collection
+            for step, change in pairs
+            for element in change.removed
+            if _is_argument(element.value, step) and not self._is_interruption(step)
+        }
+        self._removals = Counter(
+            (step.action, name)
+            for step, change in pairs
+            for name in {element.place.collection for element in change.removed}
+        )
+        self._effective = {step.action for step, change in pairs if _has_effect(change)}
+
+    def follow(self, number: int) -> None:
+        step, changes = self._steps[number], self._changes[number]
+        added, removed = [*changes.added], [*changes.removed]
+        origins = [number] * len(added)
+        for index, element in enumerate(added):
+            source = self._source_of_copy(element, removed, step, changes)
+            if source is not None:
+                origins[index] = self._remove(source, removed) if source in removed else 0
+        is_interruption = self._is_interruption(step)
+        taken = [] if is_interruption else self._taken(number, removed)
+        for element in [*removed]:
+            sent = self._remove(element, removed)
+            if element in taken or is_interruption:
+                taken = [x for x in taken if x != element]
+                self.ended.append(Transfer(element, sent, number, is_lost=is_interruption))
+        if not is_interruption and not any(_is_argument(x.value, step) for x in changes.removed):
+            self._take_persistent(number)
+        for element, origin in zip(added, origins, strict=True):
+            if element not in self.pending:
+                self._by_value[element.value].append(element)
+            copies = self.pending[element]
+            copies.append(origin or next(iter(copies), 0))
+
+    def _remove(self, element: Element, removed: list[Element]) -> int:
+        """Take an element out of `removed` and `pending`; return the step that added it."""
+        removed.remove(element)
+        copies = self.pending.get(element)
+        return copies.pop(0) if copies else 0
+
+    def _is_interruption(self, step: Step) -> bool:
+        """Return whether the messages that a step removes are lost."""
+        is_fault = step.action is not None and self._module.action(step.action).fault
+        is_named = _is_named(step.action, _DROPS) or _is_named(step.action, _INTERRUPTS)
+        return is_fault or (is_named and not is_named_receipt(step.action))
+
+    def _source_of_copy(
+        self, element: Element, removed: Sequence[Element], step: Step, changes: Changes
+    ) -> Element | None:
+        """Return the message of which the network makes `element`, by moving, ageing or copying."""
+        if {*changes.written} - changes.incremented:
+            return None
+        if self.pending.get(element) and _is_argument(element.value, step):
+            return element
+        return next((old for old in removed if _is_same_message(old, element)), None)
+
+    def _taken(self, number: int, removed: Sequence[Element]) -> list[Element]:
+        """Return the removed elements that a step evidently receives."""
+        step, changes = self._steps[number], self._changes[number]
+        is_receipt = step.action in self._effective or is_named_receipt(step.action)
+        if not (removed and (is_receipt or self._facts[number].writes_several_fields)):
+            return []  # An action that only ever removes may be dropping.
+        ranks: dict[Element, tuple[_Evidence, int]] = {}
+        for element in removed:
+            name, reason = element.place.collection, _evidence(element, step, changes)
+            # If other steps name the message that they take, this one must at least test for it.
+            is_discarded = (
+                reason is not _Evidence.ARGUMENT
+                and name in self._taken_by_argument
+                and not (reason is _Evidence.PARTS_ARE_ARGUMENTS and self._tests(number, element))
+            )
+            if not is_discarded and not _is_data(element, reason, changes):
+                # An action takes from its inbox every time, but seldom from a log.
+                ranks[element] = reason, -self._removals[step.action, name]
+        best = min(ranks.values(), default=(_Evidence.OTHER, 0))
+        candidates = [element for element, rank in ranks.items() if rank == best]
+        arguments = _inputs(step)
+        addressed = [x for x in candidates if x.place.keys and {*x.place.keys} <= arguments]
+        candidates = addressed or candidates
+        if best[0] is _Evidence.ARGUMENT:
+            return candidates
+        return [x for x in candidates if self._is_read(number, x, candidates)]
+
+    def _is_read(self, number: int, element: Element, candidates: Collection[Element]) -> bool:
+        """Return whether a step looks at an element that it removes; `clear()` does not."""
+        facts, place = self._facts[number], element.place
+        alike = [x for x in candidates if x.place.collection == place.collection]
+        is_single = len(alike) == 1
+        if not self._module.has_bodies:
+            return is_single
+        if is_single:
+            read = (location.collection for location in facts.execution.reads)
+            return any(f"{place.collection}.".startswith(f"{name}.") for name in read)
+        return self._tests(number, element)
+
+    def _tests(self, number: int, element: Element) -> bool:
+        """Return whether a step is known to depend on the element itself."""
+        read, name = self._facts[number].read_set, element.place.collection
+        return any(item.field == name and item.value == element.value for item in read)
+
+    def _take_persistent(self, number: int) -> None:
+        """Record that a step takes its argument from a collection in which it stays."""
+        step = self._steps[number]
+        arguments = _inputs(step)
+        for value in (*(value for _, value in step.arguments), *step.choices):
+            places = self._by_value.get(value, ()) if isinstance(value, Record) else ()
+            present = [x for x in places if self.pending[x] and {*x.place.keys} <= arguments]
+            for element in present[:1]:  # Later ones are copies that receivers keep.
+                self.ended.append(Transfer(element, self.pending[element][0], number, stays=True))
+
+
+def _inputs(step: Step) -> set[Value]:
+    """Return the arguments and choices of a step, and the parts of those that are tuples."""
+    values = {*(value for _, value in step.arguments), *step.choices}
+    tuples = (x for x in values if isinstance(x, Record) and is_tuple(x.type_name))
+    return values.union(*(each.values for each in tuples))
+
+
+def _is_argument(value: Value, step: Step) -> bool:
+    """Return whether a step names a message: whole, or a tuple by its parts."""
+    if not isinstance(value, Record):
+        return False
+    inputs = _inputs(step)
+    return value in inputs or (is_tuple(value.type_name) and {*value.values} <= inputs)
+
+
+def _evidence(element: Element, step: Step, changes: Changes) -> _Evidence:
+    fields = message_fields(element.value)
+    if _is_argument(element.value, step):
+        return _Evidence.ARGUMENT
+    if fields and element in changes.heads:
+        return _Evidence.RECORD_AT_HEAD
+    is_named = {*(fields.values() or [element.value])} <= _inputs(step)
+    if is_named or element in changes.heads:
+        return _Evidence.PARTS_ARE_ARGUMENTS
+    return _Evidence.OTHER
+
+
+def _is_data(element: Element, reason: _Evidence, changes: Changes) -> bool:
+    """Return whether an element is a plain value, such as a voter, in a set that is no network."""
+    if (
+        message_fields(element.value)
+        or isinstance(element.value, Record)
+        or element in changes.heads
+    ):
+        return False
+    place = element.place
+    is_on_link = len(place.keys) > 1
+    return (reason is _Evidence.OTHER and not is_on_link) or place.collection != place.field
+
+
+def _has_effect(changes: Changes) -> bool:
+    """Return whether a step does more than remove elements from one place."""
+    return bool(changes.added or changes.written) or len({x.place for x in changes.removed}) > 1
+
+
+def _is_same_message(old: Element, new: Element) -> bool:
+    """Return whether a message has only moved on its way, or one of its numbers has changed."""
+    before, after = message_fields(old.value), message_fields(new.value)
+    if old.value == new.value:
+        return old.place.collection != new.place.collection and named_recipient(after) is not None
+    differing = [name for name in after if before.get(name) != after[name]]
+    return (
+        old.place == new.place
+        and before.keys() == after.keys()
+        and [type(after[name]) for name in differing] == [int]
+        and all(end(before) == end(after) for end in (named_sender, named_recipient))
+    )
