@@ -311,8 +311,10 @@ class _ActionProber:
         self._is_generated_fault = bool(interrupted_instance(program.module.processes, action.name))
         self._instances: dict[Value, Instance] = {}
         if resumed := program.module.resumed(action.name):
-            frames = getattr(system.instances.instance_over(state), resumed.process.name)
-            instances = resumed.process.instances(self._to_value(frames))
+            # Only the state has a value for a local that refers to an object in another field.
+            values = system.instances.to_values(state)
+            frames = values[program.module.field_names().index(resumed.process.name)]
+            instances = resumed.process.instances(frames)
             self._instances = {instance.identifier: instance for instance in instances}
 
     def disabled(self, threads: Threads, enabled: Iterable[Arguments]) -> Iterator[DisabledAction]:
