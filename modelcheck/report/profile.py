@@ -69,7 +69,8 @@ def summary_rows(profile: Profile, result: Result) -> dict[str, list[str]]:
         rows["fields"] = [heading, *[*_largest_fields(profile.parts)][:_SHORT_ITEMS]]
     growing = [part for part in profile.parts if part.is_growing]
     growing.sort(key=lambda part: part.nesting)
-    if growing:
+    # While the levels shrink, the search is nearing its end, and a bounded part peaks there too.
+    if growing and _level_ratio(profile) >= 1 / _STEADY_RATIO:
         texts = (f"`{part.path}` ({_extent(part)})" for part in growing[:_SHORT_ITEMS])
         rows["rising"] = [f"with depth, so check for a bound: {', '.join(texts)}"]
     return rows | {"to cut": [*profile.advice[:limit]], "profile": [*profile.notes]}
@@ -113,10 +114,15 @@ def _action_table(profile: Profile) -> _Table:
     return [header, *rows]
 
 
+def _level_ratio(profile: Profile) -> float:
+    """Return the geometric mean of the growth of the last levels, or 1 for a single level."""
+    sizes = profile.last_levels
+    return (sizes[-1] / sizes[0]) ** (1 / (len(sizes) - 1)) if len(sizes) > 1 else 1.0
+
+
 def _trend(profile: Profile) -> str:
     """Describe the last levels by the geometric mean of their growth.  Requires: at least two."""
-    sizes = profile.last_levels
-    ratio = (sizes[-1] / sizes[0]) ** (1 / (len(sizes) - 1))
+    sizes, ratio = profile.last_levels, _level_ratio(profile)
     trend = "steady"
     if ratio > _STEADY_RATIO:
         # The mean depends only on the first and the last size, so it misses a peak between them.

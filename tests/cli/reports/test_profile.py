@@ -84,6 +84,24 @@ def test_a_limit_gives_the_complete_levels_and_the_largest_field(check, engine, 
 
 
 @pytest.mark.thorough
+def test_no_bound_is_asked_for_while_the_levels_shrink(check):
+    spec = """
+from modelcheck import *
+
+class Votes(Spec):
+    voters: set[int] = set()
+
+    @action
+    def vote(self, voter: int):
+        require(voter in range(10))
+        self.voters.add(voter)
+"""
+    text = check("--max-depth", "9", "--engine", "python", spec=spec, code=20)
+    assert "shrinking" in text
+    assert "check for a bound" not in text
+
+
+@pytest.mark.thorough
 def test_a_finished_search_has_no_profile_by_default(check):
     assert "distinct values" not in check()
 
