@@ -10,6 +10,8 @@ from importlib import import_module
 from inspect import signature  # noqa: TID251  # of our own functions
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from modelcheck.source.explanation_faults import optional_explanation
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
@@ -71,6 +73,8 @@ class Renderers(NamedTuple):
     """Replacements for `Format.no_verdict`."""
     whole_documents: Collection[str] = ()
     """The formats in which a rendered part is the whole report, so `Format.join` is skipped."""
+    plain: Mapping[str, str] = {}
+    """Each renders a result without explanations, if the renderer in `results` has failed."""
 
     @property
     def choices(self) -> tuple[str, ...]:
@@ -79,7 +83,12 @@ class Renderers(NamedTuple):
 
     def render(self, result: object, form: str, options: RenderOptions) -> str:
         """Return the part of a report for `result`; an unknown format gives text."""
-        return _call(self.results.get(form, self.results["text"]), result, options=options)
+        form = form if form in self.results else "text"
+        if form not in self.plain:
+            return _call(self.results[form], result, options=options)
+        with optional_explanation(f"the details of the {form} report"):
+            return _call(self.results[form], result, options=options)
+        return _call(self.plain[form], result)
 
     def render_no_verdict(
         self, no_verdict: NoVerdict, form: str, done: Collection[object] = ()
@@ -112,7 +121,19 @@ OUTCOME: Final = Renderers(
         "sarif": "modelcheck.report.ci.sarif:outcome_sarif",
         "github": "modelcheck.report.ci.annotations:outcome_annotations",
         "markdown": "modelcheck.report.ci.markdown:markdown_section",
-    }
+    },
+    plain={
+        "text": "modelcheck.report.text.plain:plain_text",
+        "json": "modelcheck.report.plain_formats:plain_json",
+        "html": "modelcheck.report.plain_formats:plain_html",
+        "itf": "modelcheck.report.plain_formats:plain_itf",
+        "mermaid": "modelcheck.report.plain_formats:plain_mermaid",
+        "dot": "modelcheck.report.plain_formats:plain_dot",
+        "junit": "modelcheck.report.plain_formats:plain_junit",
+        "sarif": "modelcheck.report.plain_formats:plain_sarif",
+        "github": "modelcheck.report.plain_formats:plain_annotations",
+        "markdown": "modelcheck.report.plain_formats:plain_markdown",
+    },
 )
 """For `mc check`, `mc bmc`, `mc prove` and `mc simulate`."""
 

@@ -19,6 +19,8 @@ from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitCheck, LimitExceeded, run_with_watchdog
 from modelcheck.semantics.results.verdict import Advice, Limits, PropertyResult, Reason, Sharding
+from modelcheck.source.diagnostic import InternalError
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen
 
 RESERVED_BYTES: Final = 128 << 20
@@ -50,6 +52,11 @@ ADVICE_ALLOWANCE: Final = 20_000_000
 _ADVICE_SHARE: Final = 0.25
 PYTHON_STEP_COST: Final = 200
 """A step in CPython counts as this many compiled ones."""
+_PROGRAMMING_ERRORS: Final = (
+    *(ArithmeticError, AssertionError, AttributeError, LookupError, RecursionError),
+    *(TypeError, ValueError, InternalError),
+)
+"""An engine's own exceptions are not among these, since they make it start again."""
 
 
 @frozen(slots=True)
@@ -70,6 +77,8 @@ class Progress:
     """A sharded search: the time since this run's last checkpoint."""
     violations: tuple[PropertyResult, ...] = ()
     """The liveness claims that have just been found violated, while the search goes on."""
+    step_cost: int = 1
+    """How many compiled steps each of the `generated` ones counts as."""
 
 
 @frozen(kw_only=True)
@@ -163,10 +172,14 @@ class AdviceBudget:
         """The limit that has cut advice short, perhaps in the middle of updating a structure."""
         return next(filter(None, self.cut_short.values()), None)
 
-    def open(self, states: int, steps: int, *, is_limited: bool) -> None:
-        """Start with the allowance, and the share of a search of this size."""
+    def open(self, states: int, steps: int, *, is_limited: bool, step_weight: int = 1) -> None:
+        """Start with the allowance, and the share of a search of this size.
+
+        If each step is `step_weight` times as costly as is usual, the allowance has fewer of them.
+        """
         self.searched_states, self.state_cost = states, steps / max(1, states)
-        self.steps = ADVICE_ALLOWANCE + _ADVICE_SHARE * steps if is_limited else math.inf
+        allowance = ADVICE_ALLOWANCE / step_weight
+        self.steps = allowance + _ADVICE_SHARE * steps if is_limited else math.inf
 
     def count(self, steps: float) -> None:
         """Count work.  Advice pays for it, or ends here; any other work earns its share."""
@@ -408,13 +421,16 @@ class Deadline:
         if budget.stopped is not None:
             budget.cut_short[advice] = budget.stopped
             return None
+        # Other advice can fail a gate or a test, so its errors are not contained.
+        faults = _PROGRAMMING_ERRORS if advice is Advice.TRACES else ()
         try:
             budget.is_spending = not is_requested
             self.begin_phase("stuck instances" if advice is Advice.STUCK else advice.value)
             with cooperating(self.remaining_s), current_latch().shield(is_on=False):
                 self.check_cancelled()
                 self.allow_overtime()  # A kill during a long native call would lose the verdicts.
-                return work() if polls else run_with_watchdog(work, self._exceeded_limit)
+                with optional_explanation(advice.value, faults):
+                    return work() if polls else run_with_watchdog(work, self._exceeded_limit)
         except _OverBudget:
             budget.cut_short.setdefault(advice, None)
         except (CancelledError, *STOP_EXCEPTIONS) as error:

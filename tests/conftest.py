@@ -43,6 +43,7 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 
 os.environ.pop("COLUMNS", None)  # use the default report width
 os.environ["MODELCHECK_CACHE"] = str(Path(__file__).parents[1] / ".modelcheck_cache")
+os.environ["MODELCHECK_STRICT"] = "1"  # A fault in an explanation fails its test.
 
 _STACK_SLOTS: Final = 33_000
 """Stack slots of the frame around a test: just over 256 KiB, so that it gets a 512 KiB chunk."""

@@ -32,6 +32,7 @@ from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
@@ -169,6 +170,17 @@ class Reporter:
 
     def _report_outcome(self, outcome: Outcome) -> None:
         self.writer.save(outcome)
+        with optional_explanation("the notes and warnings"):
+            self._print_notes(outcome)
+        self._print_outcome(outcome)
+        if self.locates_failures:
+            from modelcheck.report.ci.annotations import failure_locations  # for --watch
+
+            with optional_explanation("the locations of the failures"):
+                if locations := failure_locations(outcome):
+                    print_error(f"\n{locations}")
+
+    def _print_notes(self, outcome: Outcome) -> None:
         has_slow_mode = any(Effect.SLOW_MODE in entry.effects for entry in outcome.result.slowdowns)
         # In a log, a note on one line is easier to search for.
         wraps_notes = has_slow_mode or has_known_width()
@@ -177,12 +189,6 @@ class Reporter:
         self.print_note_once(self._wrap_note(*symmetry_help(outcome)) or None)
         self.print_note_once(check.unused_parameters_text(outcome))
         self._print_warnings(outcome)
-        self._print_outcome(outcome)
-        if self.locates_failures:
-            from modelcheck.report.ci.annotations import failure_locations  # for --watch
-
-            if locations := failure_locations(outcome):
-                print_error(f"\n{locations}")
 
     def print_note_once(self, note: str | None) -> None:
         """Print `note` unless it was printed before."""
@@ -228,7 +234,8 @@ class Reporter:
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
                 options = replace(self.writer.render_options, lists_blockers=False)
-                self._print_separated(check.titled_report(outcome, options), _LastOutput.BLOCK)
+                text = self.writer.renderers.render(outcome, "text", options)
+                self._print_separated(text, _LastOutput.BLOCK)
             case "text" if outcome.declared is not None:
                 pass  # shown in the variant table instead
             case "text" | "summary":

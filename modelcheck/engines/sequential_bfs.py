@@ -255,9 +255,14 @@ class SequentialBFS:
 
     def _progress(self, seconds: float) -> Progress:
         states = len(self._states)
-        return Progress(states, self._generated, states - self._expanded, self._depth, seconds)
+        frontier, cost = states - self._expanded, PYTHON_STEP_COST * self.step_weight()
+        return Progress(states, self._generated, frontier, self._depth, seconds, step_cost=cost)
 
     # Hooks
+
+    def step_weight(self) -> int:
+        """Return how many ordinary steps in CPython one step of this model is worth."""
+        return 1
 
     def checks_steps(self) -> bool:
         return self._claims.checks_steps
@@ -284,7 +289,8 @@ class SequentialBFS:
     def build_result(self, stopped: Reason | None) -> Result:
         """Return the verdicts with the traces that BFS found, and open the budget for advice."""
         steps = self._generated * PYTHON_STEP_COST
-        self._deadline.advice.open(self._expanded, steps, is_limited=self._options.limits_advice)
+        is_limited, weight = self._options.limits_advice, self.step_weight()
+        self._deadline.advice.open(self._expanded, steps, is_limited=is_limited, step_weight=weight)
         result = with_safe_depth(self._untraced_result(stopped))
         return self._settlement.with_traces(result, self._hits, self._replay_hit)
 

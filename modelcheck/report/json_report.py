@@ -16,6 +16,7 @@ from modelcheck.report.json_values import Json, encode
 from modelcheck.report.traces.choice_labels import ChoiceLabeler
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.shifts import cycle_shift
+from modelcheck.source.explanation_faults import optional_explanation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -431,11 +432,12 @@ def trace_json(trace: Trace, module: Typed) -> list[Json]:
                 entry["resumes"] = _instance_json(resumed)
             entry["instances"] = [*map(_instance_json, module.instances(step.state))]
     if any(step.choices for step in trace.steps):
-        labeler = ChoiceLabeler(module)
-        for entry, before, step in zip(steps, (None, *trace.steps[:-1]), trace.steps, strict=True):
-            chosen = labeler.label_choices(None if before is None else before.state, step)
-            if chosen:
-                entry["chosen_for"] = [choice.name for choice in chosen]
+        with optional_explanation("the names of the choices"):
+            labeler, earlier = ChoiceLabeler(module), (None, *trace.steps[:-1])
+            for entry, before, step in zip(steps, earlier, trace.steps, strict=True):
+                chosen = labeler.label_choices(None if before is None else before.state, step)
+                if chosen:
+                    entry["chosen_for"] = [choice.name for choice in chosen]
     return [*steps]
 
 

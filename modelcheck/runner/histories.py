@@ -16,6 +16,7 @@ from modelcheck.lang.marks import Role
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline
 from modelcheck.loader.declarations.classes import marks_of
 from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result, Violated
+from modelcheck.source.explanation_faults import optional_explanation
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
@@ -67,8 +68,9 @@ def with_events(
     if prefix.steps and spec.loaded.module.histories:
         from modelcheck.traces.event_recorder import EventRecorder  # seldom needed
 
-        recorder = EventRecorder(spec.program, event_methods(spec.loaded))
-        prefix = recorder.with_events(prefix, numbers)
+        with optional_explanation("the events of a trace"):
+            recorder = EventRecorder(spec.program, event_methods(spec.loaded))
+            prefix = recorder.with_events(prefix, numbers)
     if prefix.steps and may_handle_exceptions(spec):
         from modelcheck.traces.exception_recorder import with_exceptions  # seldom needed
 
@@ -99,7 +101,9 @@ def explain_trace(spec: PreparedSpec, name: str, binding: Binding, trace: Trace)
     """Return the sentence for a trace, with its events, that violates the guarantee `name`."""
     from modelcheck.semantics.guarantees import explain_guarantee  # seldom needed
 
-    explanation = explain_guarantee(spec.loaded.module, name, binding, trace)
+    explanation = None
+    with optional_explanation("why the guarantee is violated"):
+        explanation = explain_guarantee(spec.loaded.module, name, binding, trace)
     return None if explanation is None else explanation.text
 
 

@@ -33,6 +33,7 @@ from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import MistypedComparison, VacuousPass
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean, quote_names
 
@@ -256,7 +257,8 @@ class SpecRun:
         the traces to covers get no events.
         """
         spec, module = self.spec, self.spec.loaded.module
-        result = explain_result(spec, result, hides_witnesses=hides_witnesses)
+        with optional_explanation("the explanations of the traces"):
+            result = explain_result(spec, result, hides_witnesses=hides_witnesses)
         result = _with_constant_comparisons(result, spec.loaded.warnings)
         if not result.is_refuted:
             # A proof's counterexample may be of another size, whose states this model cannot hold.
@@ -264,11 +266,14 @@ class SpecRun:
                 x.name: (x.module.parameters, x.module.named) for x in result.proofs if x.module
             }
             own = module.parameters, module.named
-            properties = tuple(
-                with_blocked_actions(spec, claim) if sizes.get(claim.name, own) == own else claim
-                for claim in result.properties
-            )
-            result = replace(result, properties=properties)
+            with optional_explanation("the false guards and assertions"):
+                properties = tuple(
+                    with_blocked_actions(spec, claim)
+                    if sizes.get(claim.name, own) == own
+                    else claim
+                    for claim in result.properties
+                )
+                result = replace(result, properties=properties)
         note = result.note or _abstract_assumptions_note(spec, result)
         result = replace(result, note=note or _unused_ghost_warning(spec.spec, module, result))
         if result.cutoff is verdicts.Reason.MEMORY and self.context.limits.memory_bytes:

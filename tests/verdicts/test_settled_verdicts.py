@@ -133,6 +133,35 @@ class Ordering(Spec):
 """
 """It has an accelerator, and a hidden deadlock."""
 
+RING = """
+from modelcheck import *
+
+OBJECTS = 2
+
+
+class Link:
+    def __init__(self, ring):
+        self.ring, self.count = ring, 0
+
+
+class Ring(Spec):
+    links: list[Link]
+
+    @init
+    def start(self):
+        self.links = []
+        self.links.extend(Link(self.links) for _ in range(OBJECTS))
+
+    @action
+    def tick(self):
+        self.links[oneof((0, 1))].count += 1
+
+    @invariant
+    def low(self):
+        return self.links[0].count < 10
+"""
+"""Its states are object graphs, and its search takes 110 steps."""
+
 TIME_S = 1000
 BROKEN = ("-p", "LIMIT=2", "-p", "GOAL=4", "--keep-going")
 ADVICE = {"vacuity", "hidden deadlocks", "stuck instances", "simpler traces", "dead code"}
@@ -320,6 +349,19 @@ def test_advice_beyond_its_budget_is_listed_unless_it_is_requested(machine, monk
         assert claims(report, verdict) == claims(whole, verdict)
     requested = machine.check(*options, "--all-advice")
     assert (cut_short(requested), requested["untested"]) == ({}, whole["untested"])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("objects", "is_simplified"), [(2, True), (60, False)])
+def test_the_allowance_has_fewer_steps_if_a_step_rebuilds_many_objects(
+    machine, monkeypatch, objects, is_simplified
+):
+    Path("spec.py").write_text(RING)
+    monkeypatch.setattr(limits, "ADVICE_ALLOWANCE", 1000 * limits.PYTHON_STEP_COST)
+    calls = []
+    monkeypatch.setattr("modelcheck.engines.shortest_trace.best_trace", lambda *_: calls.append(1))
+    assert machine.check("-p", f"OBJECTS={objects}")["exit_code"] == 12
+    assert bool(calls) == is_simplified
 
 
 @pytest.mark.thorough

@@ -14,7 +14,6 @@ from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.commands.check.hunt_watch import HuntWatch
 from modelcheck.engines.options import Engine, EngineOptions, Options, ShownCovers
 from modelcheck.host.interrupts import current_latch, sigterm_as_interrupt
-from modelcheck.ir.module import Typed
 from modelcheck.limits import Deadline, Progress, ProgressObserver
 from modelcheck.loader.spec_file import SpecClass
 from modelcheck.manifests.manifest import Resources
@@ -25,6 +24,7 @@ from modelcheck.runner import spec_loading, spec_runner
 from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.exit_status import compare_violations, variant_status
+from modelcheck.runner.histories import with_events
 from modelcheck.runner.request import CheckRequest, with_hunt_time
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
@@ -315,7 +315,7 @@ def _search_exhaustively(
 ) -> Result:
     """Search `spec`.  If that takes long, also probe it for growth, and hunt."""
     growth, limits = GrowthWatch(spec, options.limits, observer), options.limits
-    observe = _with_violation_notes(spec.loaded.module, growth.observe)
+    observe = _with_violation_notes(spec, growth.observe)
     if request.hunt is False or limits.states is not None or limits.depth is not None:
         return growth.add_growth(search_and_cross_check(spec, options, engine, observe))
     watch = HuntWatch(spec, options, engine, request.seed, observe)
@@ -370,7 +370,7 @@ def _apply_expected_violations(outcome: Outcome, variant: SpecClass) -> Outcome:
     return replace(outcome, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)
 
 
-def _with_violation_notes(module: Typed, observer: ProgressObserver) -> ProgressObserver:
+def _with_violation_notes(spec: PreparedSpec, observer: ProgressObserver) -> ProgressObserver:
     """Return an observer that passes on each violation in a progress report as a note."""
 
     def observe(progress: Progress) -> None:
@@ -378,19 +378,20 @@ def _with_violation_notes(module: Typed, observer: ProgressObserver) -> Progress
             observer(progress)
         for violation in progress.violations:
             if isinstance(violation.verdict, Violated):
-                note = _violation_note(module, violation.name, violation.verdict)
+                note = _violation_note(spec, violation.name, violation.verdict)
                 observer(replace(progress, note=note, violations=()))
 
     return observe
 
 
-def _violation_note(module: Typed, name: str, violation: Violated) -> str:
+def _violation_note(spec: PreparedSpec, name: str, violation: Violated) -> str:
     # slow to load
     from modelcheck.report.explanations.liveness import lasso_length_text
     from modelcheck.report.terminal import RenderOptions
-    from modelcheck.report.traces.step_table import step_table
+    from modelcheck.report.text.plain import steps_or_plain
 
-    trace, loop = violation.trace, violation.loop_start
+    module, loop = spec.loaded.module, violation.loop_start
+    trace = with_events(spec, violation.trace)
     binding = format_binding(violation.binding)
     length = (
         steps_text(trace.depth)
@@ -400,7 +401,7 @@ def _violation_note(module: Typed, name: str, violation: Violated) -> str:
     shortest = "" if violation.hunt_seed is None else " for a shortest trace"
     return (
         f"{module.name} violates `{name}`{f' for {binding}' if binding else ''}: {length}\n\n"
-        f"{step_table(module, trace, RenderOptions(), loop=loop)}\n\n"
+        f"{steps_or_plain(module, trace, RenderOptions(), loop)}\n\n"
         f"The search goes on{shortest}; press Ctrl-C to stop it and see the full report.\n"
     )
 

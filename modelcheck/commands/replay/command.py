@@ -36,6 +36,7 @@ from modelcheck.semantics.shifts import cycle_shift, shift_state
 from modelcheck.semantics.trace import Binding, Trace, state_diff
 from modelcheck.source.decoding import read_text
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen
 from modelcheck.traces.disabled_actions import explain_refused_step
 
@@ -370,4 +371,6 @@ def explain_disabled_step(
     state = with_replayed_prefix(loaded_trace, refused).steps[refused.step - 1].state
     if state is None:
         return []
-    return refusal_lines(explain_refused_step(program, state, step), width)
+    with optional_explanation("the false guard"):
+        return refusal_lines(explain_refused_step(program, state, step), width)
+    return []

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 
 from modelcheck.report import markdown
 from modelcheck.report.phrases import count_text
-from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.terminal import RenderOptions, Style, table_lines
+from modelcheck.report.text.plain import plain_text
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.quoting import escape_controls, shell_quote
 
 if TYPE_CHECKING:
@@ -44,13 +46,19 @@ def gate_counterexamples(rows: Iterable[GateRow], options: RenderOptions) -> Ite
     for row in rows:
         if row.violations is None:
             continue
-        from modelcheck.report.text.counterexamples import trace_sections  # slow to load
-
         claims = {(row.file, claim.name) for claim in row.violations.result.properties}
         if names := {name for _, name in claims - shown}:
-            head, *rest = trace_sections(filter_outcome(row.violations, names), options)
+            head, *rest = _trace_blocks(filter_outcome(row.violations, names), options)
             yield from (f"{escape_controls(row.title)}\n{head}", *rest)
         shown |= claims
+
+
+def _trace_blocks(outcome: Outcome, options: RenderOptions) -> list[str]:
+    from modelcheck.report.text.counterexamples import trace_sections  # slow to load
+
+    with optional_explanation("the details of a counterexample"):
+        return trace_sections(outcome, options)
+    return [plain_text(outcome)]
 
 
 def gate_summary(gate: GateResult, options: RenderOptions) -> str:

@@ -11,10 +11,11 @@ from modelcheck.report.explanations.disabled_actions import disabled_action_line
 from modelcheck.report.explanations.violations import wrap_explanation
 from modelcheck.report.phrases import location_text, steps_text
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
+from modelcheck.report.text.plain import steps_or_plain
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import diff_states
-from modelcheck.report.traces.step_table import change_text, format_step, step_table
+from modelcheck.report.traces.step_table import change_text, format_step
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds
@@ -47,7 +48,7 @@ def accepted_trace_text(
         span = module.claim_spans()[name]
         rows.headline("violated", name, location_text(span), Style.BAD)
         rows.add_lines("because", wrap_explanation(reason, rows.text_width))
-    return f"{rows.text()}\n\n{step_table(module, trace, options, loop=loop)}"
+    return f"{rows.text()}\n\n{steps_or_plain(module, trace, options, loop)}"
 
 
 @readable_records
@@ -90,7 +91,7 @@ def refusal_lines(disabled: DisabledAction | None, width: int) -> list[str]:
 def _allowed_prefix_lines(module: Typed, before: Trace, options: RenderOptions) -> list[str]:
     if not before.steps:
         return []
-    return ["", "The preceding steps are allowed:", "", step_table(module, before, options)]
+    return ["", "The preceding steps are allowed:", "", steps_or_plain(module, before, options)]
 
 
 def unreachable_state_text(
@@ -237,5 +238,5 @@ def cross_replay_text(module: Typed, summary: CrossReplaySummary, options: Rende
         rows.add_lines("because", wrap_explanation(summary.explanation, rows.text_width))
     if not steps:
         return rows.text()
-    table = step_table(module, summary.allowed, options)
+    table = steps_or_plain(module, summary.allowed, options)
     return f"{rows.text()}\n\n{table}"

@@ -128,6 +128,10 @@ class _SpecSearch(SequentialBFS):
         self._first_sources: dict[int, int] = {}
         """The first state in which each action is enabled."""
 
+    def step_weight(self) -> int:
+        runtime = self.system.program.runtime
+        return 1 if runtime is None else runtime.step_weight()
+
     def visited(self) -> Visited:
         runs = self.system.branch_runs
         tree = SearchTree(self._level_starts, self._states_to, self._witnesses, runs)

@@ -683,6 +683,10 @@ class PythonTierInstances(InstanceFactory):
         """Return an object that is equal to `obj` and shares nothing mutable with it."""
         return self.heap.thawers[self.heap.freeze(obj, EVERY_ORDER)]()
 
+    def step_weight(self) -> int:
+        """Return 1: a step copies only the fields that it uses."""
+        return 1
+
     # Values
 
     def value(self, obj: PyObject) -> Value:

@@ -175,6 +175,10 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
         """Return an object as a trace shows it."""
         return self.runner.instances.value(obj)
 
+    def step_weight(self) -> int:
+        """Return how many ordinary steps in CPython one step of this spec is worth."""
+        return self.runner.instances.step_weight()
+
 
 def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:
     """Compare with the values of a trace, telling `True` from `1`."""

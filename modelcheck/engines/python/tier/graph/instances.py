@@ -304,6 +304,10 @@ class GraphInstances(PythonTierInstances):
 
     # Values
 
+    def step_weight(self) -> int:
+        """Return the number of objects in the newest state, since a step rebuilds all of them."""
+        return max(1, len(self._tables[-1]))
+
     def value(self, obj: PyObject) -> Value:
         """Return an object as a trace shows it.  References within it call the object `it`."""
         table = Numbering(self._codec, [], [obj]).table
