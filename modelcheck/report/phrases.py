@@ -184,7 +184,13 @@ def hunted_text(outcome: Outcome, trace: Trace) -> str:
     is_hunted = outcome.result.method is Method.HUNT or any(
         violation.hunt_seed is not None and violation.trace == trace for violation in violations
     )
-    return " (from a hunt: may not be the shortest)" if is_hunted else ""
+    if not is_hunted:
+        return ""
+    was_cut_short = (
+        outcome.result.method is not Method.HUNT and outcome.result.stopped is Reason.STOPPED
+    )
+    advice = "; use --no-hunt to find that" if was_cut_short else ""
+    return f" (from a hunt: may not be the shortest{advice})"
 
 
 def inconclusive_reason_text(reason: Reason) -> str:

@@ -207,6 +207,78 @@ def test_the_hunt_changes_nothing_in_a_search_that_ends_by_itself(long_searches,
     assert long_searches[0].total.steps
 
 
+WIDE = """
+from modelcheck import *
+from modelcheck.guarantees import ConsensusHistory
+
+LENGTH = 30
+
+
+class Wide(Spec):
+    log: list[int] = []
+    history: ConsensusHistory[int, int]
+
+    @init
+    def start(self) -> None:
+        self.history = ConsensusHistory(range(2), ("validity",))
+
+    @action
+    def append(self) -> None:
+        require(len(self.log) < LENGTH)
+        self.log.append(oneof((0, 1, 2)))
+        if len(self.log) == LENGTH:
+            self.history.decide(0, 1)
+
+    @invariant
+    def bounded(self) -> bool:
+        return len(self.log) <= LENGTH
+
+    @final
+    def full(self) -> bool:
+        return len(self.log) == LENGTH
+"""
+
+
+@pytest.fixture
+def wide(monkeypatch):
+    """Write a spec with 3 ** 30 states before its violation, and hunt at once on any engine."""
+    monkeypatch.setattr(hunt_watch, "LONG_S", 0)
+    monkeypatch.setattr(hunt_watch, "MIN_SHORTEST_STEPS", 1000)
+    Path("wide.py").write_text(WIDE)
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("long_searches", "wide")
+@pytest.mark.parametrize("engine", ["native", "python"])
+def test_a_search_ends_soon_after_the_find_of_its_hunt(mc, engine):
+    done = mc("check wide.py --memory 1G --time 60 --engine", engine)
+    assert done.code == 12
+    assert "30 steps (from a hunt: may not be the shortest; use --no-hunt" in done.flat_out
+    assert "bounded: search stopped at the first violation" in done.flat_out
+    assert "limit" not in done.flat_out
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("long_searches", "wide")
+def test_the_announcement_of_a_violation_shows_events_and_not_the_fields_of_a_history(mc):
+    announcement = mc("check wide.py --time 60 --engine python").err
+    assert "decides 1" in announcement
+    assert "history._" not in announcement
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("long_searches", "wide")
+@pytest.mark.parametrize(
+    ("flags", "floor", "is_complete"),
+    [("", 0, False), ("", 10_000_000, True), ("--keep-going", 0, True)],
+)
+def test_the_floor_and_keep_going_let_a_search_go_on(mc, monkeypatch, flags, floor, is_complete):
+    monkeypatch.setattr(hunt_watch, "MIN_SHORTEST_STEPS", floor)
+    done = mc(f"check wide.py -p LENGTH=6 --engine python {flags}")
+    assert "The search goes on" in done.err
+    assert ("6 steps (shortest trace)" in done.flat_out) == is_complete
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("error", [MemoryLimitExceeded, TimeLimitExceeded, InternalError("x")])
 def test_a_hunt_that_fails_leaves_the_search_alone(monkeypatch, long_searches, error):

@@ -1,7 +1,11 @@
-"""Hunt for deep violations beside a long search, whenever that reports its progress."""
+"""Hunt for deep violations beside a long search, whenever that reports its progress.
+
+Once the hunt has a violation, the search gets as much work again to find a shortest trace.
+"""
 
 from __future__ import annotations
 
+import math
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
@@ -9,9 +13,10 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.engines.settlement import keep_violations
 from modelcheck.host.resources import resident_bytes
 from modelcheck.host.watchdog import LimitExceeded
-from modelcheck.limits import CancelledError, Deadline, Progress
+from modelcheck.limits import CancelledError, Deadline, Progress, TimeLimitExceeded
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.results.verdict import (
+    Inconclusive,
     Limits,
     PropertyResult,
     Reason,
@@ -41,6 +46,8 @@ _MAX_THREADS: Final = 8
 """More would not fit in `_MAX_BYTES`."""
 _REPLAY_S: Final = 1.0
 """The time in which a live instance replays the trace, after a limit."""
+MIN_SHORTEST_STEPS: Final = 10_000_000
+"""The compiled steps that any search may take after the hunt's find: a few seconds' worth."""
 
 
 class HuntWatch:
@@ -68,6 +75,10 @@ class HuntWatch:
         """The search's successors and the clock when it last went on, once it is long."""
         self._credit = self._credit_s = 0.0
         """The successors and the time that the hunt has earned, and not yet spent."""
+        self._generated = self._steps = 0
+        """The last count of the search, and the compiled steps of all its passes so far."""
+        self._max_steps = math.inf
+        self._has_ended_search = False
 
     def share(self, shared: SharedCode) -> None:
         """Take note of the code that the search is running, unless that is of another module."""
@@ -80,8 +91,13 @@ class HuntWatch:
             self._shared = shared
 
     def observe(self, progress: Progress) -> None:
-        """Pass on a progress report, run the jobs that are due, and announce a violation."""
+        """Pass on a progress report, run the jobs that are due, and announce a violation.
+
+        Raises: `TimeLimitExceeded`, which ends any engine's search, once that has had its steps.
+        """
         self._observer(progress)
+        if progress.depth:  # The reports of other phases have no counts.
+            self._count_steps(progress)
         # At depth 0 the initial states may not all fit the layout yet.
         if self._is_over or not progress.depth:
             return
@@ -95,9 +111,19 @@ class HuntWatch:
                 counts = Statistics(progress.distinct, progress.generated, progress.depth)
                 keep_violations(self._options, *self._violations, counts=counts)
                 self._observer(replace(progress, note=None, violations=self._violations))
+                if not (self._options.keep_going or self._engine.is_sharded):
+                    self._max_steps = self._steps + max(self._steps, MIN_SHORTEST_STEPS)
         elif not (may_compile or (self._shared is not None and progress.distinct >= LONG_STATES)):
             return
         self._last = progress.generated, time.monotonic()
+
+    def _count_steps(self, progress: Progress) -> None:
+        # The count falls when a search starts again.
+        self._steps += max(0, progress.generated - self._generated) * progress.step_cost
+        self._generated = progress.generated
+        if self._steps > self._max_steps and not progress.violations:
+            self._has_ended_search = True
+            raise TimeLimitExceeded
 
     def _spend_within_bounds(self, progress: Progress, start: float, *, may_compile: bool) -> None:
         """Call `_spend`.  Whatever goes wrong in it ends the hunt, and leaves the search alone.
@@ -146,7 +172,10 @@ class HuntWatch:
         A search that stops at a violation keeps its result, which no clock has affected.
         """
         found = {claim.name: claim for claim in self._violations}
-        if result.stopped is Reason.STOPPED or not found.keys() - result.violated.keys():
+        is_decided = result.stopped is Reason.STOPPED or found.keys() <= result.violated.keys()
+        if self._has_ended_search:
+            result = _stopped_at_violation(result)
+        if is_decided:
             return result
         claims = {claim.name: claim for claim in result.properties}
         claims |= {name: claim for name, claim in found.items() if name not in result.violated}
@@ -156,3 +185,18 @@ class HuntWatch:
         from modelcheck.runner.cross_check import cross_check  # not needed before
 
         return cross_check(self._spec, merged, Limits(seconds=_REPLAY_S))
+
+
+def _stopped_at_violation(result: Result) -> Result:
+    """Return `result` with the violation in place of the time limit as the reason for its end."""
+    claims = tuple(
+        replace(claim, verdict=Inconclusive(Reason.STOPPED))
+        if claim.verdict == Inconclusive(Reason.TIME)
+        else claim
+        for claim in result.properties
+    )
+    stopped = Reason.STOPPED if result.stopped is Reason.TIME else result.stopped
+    cutoff = Reason.STOPPED if result.liveness_cutoff is Reason.TIME else result.liveness_cutoff
+    return replace(
+        result, properties=claims, stopped=stopped, liveness_cutoff=cutoff, safe_depth=None
+    )
