@@ -391,10 +391,12 @@ class SnippetTable:
 def _extract_snippet(function: Function, source: SourceFile) -> view_model.Snippet:
     """Return the function's signature and statements, dedented and without the docstring."""
     start = function.span.line
-    if function.body is NO_BODY:
-        body = body_line_numbers(function, {function.span.path: source})
-        first, last = min(body, default=start), max(body, default=start)
-    else:
+    # Prefer the source: the compiler moves statements into branches and into other functions.
+    if body := body_line_numbers(function, {function.span.path: source}):
+        first, last = body[0], body[-1]
+    elif function.body is NO_BODY:
+        first = last = start
+    else:  # It is not a `def`.
         spans = [statement.span for statement in function.body if not statement.span.is_generated]
         first = min((span.line for span in spans if span.line), default=start)
         last = max((span.end_line for span in spans), default=start)

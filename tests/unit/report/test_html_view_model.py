@@ -446,6 +446,33 @@ def test_the_executed_lines_of_a_step_include_its_helpers(views: ViewBuilder) ->
     assert "self.heard[node] = True" not in executed_lines(run, 3)
 
 
+ASSEMBLY = """
+from collections import defaultdict
+
+class Assembly(Spec):
+    parts: defaultdict[bool, list[int]] = defaultdict(list)
+
+    @action
+    def receive(self, is_late: bool) -> None:
+        parts = self.parts[is_late]
+        if len(parts) < 2:
+            parts.append(1)
+
+    @invariant
+    def is_empty(self) -> bool:
+        return not any(self.parts.values())
+"""
+
+
+@pytest.mark.thorough
+def test_the_lines_after_a_read_of_a_defaultdict_are_shown_as_executed(views: ViewBuilder) -> None:
+    assert executed_lines(views.run(ASSEMBLY), 1) == [
+        "parts = self.parts[is_late]",
+        "if len(parts) < 2:",
+        "parts.append(1)",
+    ]
+
+
 @pytest.mark.thorough
 def test_a_claim_is_true_until_the_step_that_violates_it(views: ViewBuilder) -> None:
     run = views.run(CRASH)
