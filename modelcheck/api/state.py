@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Generator, Iterable, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 from textwrap import fill
@@ -374,7 +374,9 @@ def select_step(
         return f"there is no action `{action}`; {hint}"
     steps = position.steps_of(action)
     display = record_display(position.shared.module, (enabled.step for enabled in steps))
-    for spelling in (display.applied(), nullcontext()):  # A text may be copied from a report.
+    # A text may be copied from a report, also of a release that showed every nested record.
+    verbose = replace(display, omits_record_defaults=False)
+    for spelling in (display.applied(), verbose.applied(), nullcontext()):
         with spelling:
             called = [s for s in steps if _start_with([v for _, v in s.step.arguments], arguments)]
             chosen = [step for step in called if _start_with(step.step.choices, choices or ())]

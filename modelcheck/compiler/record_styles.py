@@ -22,15 +22,21 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import fields
+from dataclasses import fields, is_dataclass, replace
 from enum import Enum
+from inspect import Attribute, getattr_static
+from types import MemberDescriptorType
 from typing import Any, Final
 
-from modelcheck.ir.values import RecordStyle, format_value
+from modelcheck.ir.values import Atom, Record, RecordStyle, Value, format_value, make_tuple_value
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import ExecutedModule
 
 _COLLECTIONS: Final = (list, set, frozenset, dict, tuple, deque, Counter)
+_FIELD_DESCRIPTORS: Final = (MemberDescriptorType, type(Attribute.name))
+"""Those of a slot, and of the field of any named tuple."""
+_MAX_DEPTH: Final = 3
+"""Of a default with more levels of records, the field is always shown."""
 
 
 def record_styles(executed: ExecutedModule) -> tuple[tuple[str, RecordStyle], ...]:
@@ -52,7 +58,7 @@ def record_styles(executed: ExecutedModule) -> tuple[tuple[str, RecordStyle], ..
 
 def _style(cls: Any) -> RecordStyle:  # noqa: ANN401  # any class
     if issubclass(cls, (tuple, BaseException)):  # Of these, only a named tuple has defaults.
-        return RecordStyle(tuple(_default_texts(getattr(cls, "_field_defaults", {}))))
+        return _with_defaults(RecordStyle(), getattr(cls, "_field_defaults", {}))
     options = getattr(cls, "__dataclass_params__", None)
     if options is None:
         # A plain class declares no fields.  Order its attributes as the initialisers mention them,
@@ -65,7 +71,38 @@ def _style(cls: Any) -> RecordStyle:  # noqa: ANN401  # any class
         factory: Any = field.default_factory
         defaults[field.name] = factory() if factory in _COLLECTIONS else field.default
     hidden = frozenset(field.name for field in fields(cls) if not field.repr)
-    return RecordStyle(tuple(_default_texts(defaults)), hidden, is_object=not options.frozen)
+    return _with_defaults(RecordStyle(hidden=hidden, is_object=not options.frozen), defaults)
+
+
+def _with_defaults(style: RecordStyle, defaults: Mapping[str, Any]) -> RecordStyle:
+    values = ((name, _value(default, _MAX_DEPTH)) for name, default in defaults.items())
+    records = tuple((name, value) for name, value in values if isinstance(value, Record))
+    return replace(style, defaults=tuple(_default_texts(defaults)), record_defaults=records)
+
+
+def _value(obj: Any, depth: int) -> Value:  # noqa: ANN401  # any default
+    """Return a value that is shown as `obj` is: a scalar, or a record or tuple of such values.
+
+    Any other part becomes an atom that no value of a trace looks like.
+    """
+    cls = type(obj)
+    if obj is None or cls in (bool, int, str):
+        return obj
+    if is_a(obj, Enum):
+        return Atom(cls.__name__, str(obj.name), 0)
+    if depth and cls is tuple:
+        return make_tuple_value(tuple(_value(item, depth - 1) for item in obj))
+    if depth and (is_dataclass(cls) or (is_a(obj, tuple) and hasattr(cls, "_fields"))):
+        names = tuple(field.name for field in fields(cls)) if is_dataclass(cls) else cls._fields
+        parts = (_attribute(obj, name) for name in names)
+        return Record(cls.__name__, names, tuple(_value(part, depth - 1) for part in parts))
+    return Atom("", "<unknown>", 0)
+
+
+def _attribute(obj: Any, name: str) -> object:  # noqa: ANN401  # any record
+    """Return a field without running a property: then the result is the property itself."""
+    found = getattr_static(obj, name, ...)
+    return found.__get__(obj) if type(found) in _FIELD_DESCRIPTORS else found
 
 
 def _default_texts(defaults: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Container, Generator, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, TypeAlias
 
 from modelcheck.source.frozen import frozen
@@ -334,6 +334,8 @@ class RecordStyle:
     order: tuple[str, ...] = ()
     """For a plain class, the names that its `__init__` mentions."""
     is_object: bool = False
+    record_defaults: tuple[tuple[str, Record], ...] = ()
+    """The defaults that are records, whose texts depend on the display."""
 
 
 @frozen
@@ -347,6 +349,9 @@ class RecordDisplay:
     styles: Mapping[str, RecordStyle]
     names_all: bool = False
     lookalikes: dict[Value, set[Record]] = field(default_factory=dict[Value, set[Record]])
+    omits_record_defaults: bool = True
+    aliases: Mapping[Value, str] = field(default_factory=dict[Value, str])
+    """The texts that stand for whole records."""
 
     @contextmanager
     def applied(self) -> Generator[None]:
@@ -373,14 +378,22 @@ class RecordDisplay:
             yield from map(format_value, record.values)
             return
         group = self.lookalikes.get(self.visible_part(record), ())
+        defaults = [*style.defaults]
+        if self.omits_record_defaults:
+            defaults += [(name, format_value(value)) for name, value in style.record_defaults]
         for name in sorted(record.names, key=(*style.order, *record.names).index):
             value = record.get(name)
             is_hidden = name in style.hidden and {other.get(name) for other in group} == {value}
-            if not is_hidden and (name, text := format_value(value)) not in style.defaults:
+            if not is_hidden and (name, text := format_value(value)) not in defaults:
                 yield f"{name}={text}"
 
 
 _DISPLAY: Final = ContextVar[RecordDisplay | None]("record_display", default=None)
+
+
+def aliased(aliases: Mapping[Value, str]) -> AbstractContextManager[None]:
+    """Return a context in which the current display shows these records by their aliases."""
+    return replace(_DISPLAY.get() or RecordDisplay({}), aliases=aliases).applied()
 
 
 def format_value(value: Value) -> str:
@@ -397,6 +410,8 @@ def format_value(value: Value) -> str:
             return string_literal("".join(value))
         case Atom(_, name, _):
             return name
+        case Record() if (display := _DISPLAY.get()) and value in display.aliases:
+            return display.aliases[value]
         case Record(type_name, names, values) if is_dict_name(type_name):
             return format_value(MapValue(zip(names, values, strict=True)))
         case Record(type_name) if is_frame(type_name):

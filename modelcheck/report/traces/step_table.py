@@ -10,7 +10,7 @@ from pathlib import PurePath
 from typing import Final, TypeAlias
 
 from modelcheck.ir.module import Module, Typed
-from modelcheck.ir.values import Value, format_frame, format_value
+from modelcheck.ir.values import Record, Value, aliased, format_frame, format_value
 from modelcheck.report import terminal
 from modelcheck.report.phrases import cycle_shift_text, state_text
 from modelcheck.report.traces.choice_labels import (
@@ -33,7 +33,11 @@ _MIN_PROCESS_CHANGES_WIDTH = 26
 """A step's line stands beside its label only if that leaves the last column this width."""
 _MIN_ACTOR_WIDTH, _MIN_ACTION_WIDTH = 12, 16
 _MAX_ACTION_WIDTH = 28
+_MAX_REPEATED_WIDTH = 36
+"""A longer argument is not written out again among the changes, where it would wrap."""
 _TOTAL_GAP_WIDTH = 6
+_CALL_PIECE: Final = re.compile(r"\w+=\w+\([^()]{1,8}\)\S* ?|[^( ]*[( ]|[^( ]+")
+"""What stays on one line: a short nested record such as `ballot=Ballot(1, 2)`, or else a word."""
 _HEADER = ("step", "who", "action", "what changes")
 
 
@@ -197,7 +201,7 @@ def _wrap_call(text: str, width: int) -> str:
     if terminal.has_long_string(text):
         return _wrap_hanging(text, width)
     lines = [""]
-    for piece in re.split(r"(?<=[( ])", text):
+    for piece in _CALL_PIECE.findall(text):
         if len((lines[-1] + piece).rstrip()) <= width or not lines[-1].strip():
             lines[-1] += piece
         else:
@@ -248,7 +252,8 @@ def _changes_cell(
     lines += events
     if before is not None and before.state is not None and step.state is not None:
         actor = module.acting_instance(step.action, step.arguments)
-        visible = visible_changes(module, before, step)
+        with aliased(_argument_aliases(step)):
+            visible = visible_changes(module, before, step)
         changes = [change_text(x, width) for x in visible if not actor or x.place != actor.name]
         if len(changes) < len(visible):
             changes.append(_wrap_hanging(arrival_text(module, step, before), width))
@@ -257,6 +262,16 @@ def _changes_cell(
         error = _wrap_hanging(f"error: {step.error}", width)
         lines += [paint(line, terminal.Style.BAD) for line in error.splitlines()]
     return "\n".join(lines)
+
+
+def _argument_aliases(step: Step) -> dict[Value, str]:
+    """Return a short text for each long record that the step's row already has as an argument."""
+    records = {name: value for name, value in step.arguments if isinstance(value, Record)}
+    return {
+        record: "(the argument)" if len(records) == 1 else f"(the argument {name})"
+        for name, record in records.items()
+        if len(format_value(record)) > _MAX_REPEATED_WIDTH
+    }
 
 
 def arrival_text(module: Module, step: Step, before: Step | None = None) -> str:
