@@ -25,6 +25,7 @@ from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.semantics.results.state_analysis import ClaimValue, EnabledStep
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import State, format_binding
+from modelcheck.traces.claim_reads import names_read
 from modelcheck.traces.disabled_actions import failed_assertion
 
 _PAGE_SIZE: Final = 50
@@ -143,7 +144,11 @@ class PageRenderer:
         if claim.error is not None:
             binding = f"with {format_binding(claim.binding)}: " if claim.binding else ""
             return (violations.Line(0, binding + claim.error),)
-        result = PropertyResult(claim.name, claim.kind, Violated(position.trace, claim.binding))
+        violated = Violated(position.trace, claim.binding)
+        result = PropertyResult(claim.name, claim.kind, violated)
+        if not self._module.has_bodies:
+            read = names_read(self._stepper.spec.program, result, violated)
+            result = replace(result, verdict=replace(violated, names_read=read))
         return tuple(violations.explain_violation_unwrapped(self._module, self._sources, result))
 
     def _page(self, position: Position, query: str, number: int) -> views.StepListView:

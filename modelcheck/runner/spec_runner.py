@@ -388,7 +388,7 @@ def with_blocked_actions(
 ) -> verdicts.PropertyResult:
     """Add a step's false `assert`, a lasso's neglected actions, and the guards that block a run.
 
-    `numbers` renumbers the steps.
+    For a claim without IR, add the attributes that it reads. `numbers` renumbers the steps.
     """
     verdict, module = result.verdict, spec.loaded.module
     if not isinstance(verdict, verdicts.Violated):
@@ -400,6 +400,14 @@ def with_blocked_actions(
             explain = partial(failed_assertion, spec.program, verdict.trace)
             assertion = Deadline.start(EXPLANATION_LIMITS).run_with_limits(explain)
             return replace(result, verdict=replace(verdict, assertion=assertion))
+    if not module.has_bodies:
+        from modelcheck.traces.claim_reads import names_read  # seldom needed
+
+        with suppress(SpecError, *STOP_EXCEPTIONS):
+            find_names = partial(names_read, spec.program, result, verdict)
+            read = Deadline.start(EXPLANATION_LIMITS).run_with_limits(find_names)
+            verdict = replace(verdict, names_read=read)
+            result = replace(result, verdict=verdict)
     steps = [*zip(numbers or count(), verdict.trace.steps, strict=False)]
     if (loop := verdict.loop) is not None:
         from modelcheck.traces.disabled_actions import explain_loop, neglected_actions  # rare

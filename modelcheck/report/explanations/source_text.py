@@ -8,12 +8,15 @@ import warnings
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.ir.values import Value, sorted_canonically
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.ir.expr import Expr
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Function
+    from modelcheck.semantics.trace import Binding
     from modelcheck.source.span import SourceFile
 
 
@@ -59,18 +62,49 @@ def mentioned_fields(
     function: Function, module: Module, sources: Mapping[str, SourceFile]
 ) -> list[str]:
     """Return the fields that the method names, or a method of its file that it names."""
+    names = {node.attr for node in _reachable(function, sources) if isinstance(node, ast.Attribute)}
+    return [field.name for field in module.fields if field.name.rpartition(".")[2] in names]
+
+
+def mentioned_keys(
+    field: str, function: Function, sources: Mapping[str, SourceFile], binding: Binding
+) -> list[Value] | None:
+    """Return the keys of a field, if each mention has a literal or a claim's parameter as its key.
+
+    A parameter does not count in a helper, nor if any code binds its name again.
+    """
+    nodes, method = _reachable(function, sources), method_definition(function, sources)
+    own_nodes = {*ast.walk(method)} if method else set[ast.AST]()
+    bound = [node.arg for node in nodes if isinstance(node, ast.arg) and node in own_nodes]
+    bound += [x.id for x in nodes if isinstance(x, ast.Name) and isinstance(x.ctx, ast.Store)]
+    arguments = {name: value for name, value in binding if bound.count(name) == 1}
+    indexes = {node.value: node.slice for node in nodes if isinstance(node, ast.Subscript)}
+    keys: list[Value] = []
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and node.attr == field.rpartition(".")[2]:
+            match indexes.get(node):
+                case ast.Constant(int() | str() as key):
+                    keys.append(key)
+                case ast.Name(name) if name in arguments and node in own_nodes:
+                    keys.append(arguments[name])
+                case _:
+                    return None
+    return sorted_canonically(keys)
+
+
+def _reachable(function: Function, sources: Mapping[str, SourceFile]) -> list[ast.AST]:
+    """Return the nodes of a method, and of the methods of its file that it names, transitively."""
     node = method_definition(function, sources)
     if node is None:
         return []
     methods = {
         definition.name: definition for definition in _definitions(sources[function.span.path])
     }
-    names, pending = set[str](), [node]
-    while pending:
-        found = {part.attr for part in ast.walk(pending.pop()) if isinstance(part, ast.Attribute)}
-        pending += [methods[name] for name in found - names if name in methods]
-        names |= found
-    return [field.name for field in module.fields if field.name.rpartition(".")[2] in names]
+    nodes = [*ast.walk(node)]
+    for part in nodes:
+        if isinstance(part, ast.Attribute) and part.attr in methods:
+            nodes += ast.walk(methods.pop(part.attr))
+    return nodes
 
 
 def method_definition(

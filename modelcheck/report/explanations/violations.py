@@ -21,16 +21,18 @@ from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import MapValue, Record, Value, format_selector, format_value, is_frame
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.liveness import explain_liveness_violation
+from modelcheck.report.explanations.read_paths import PathSelector, path_values
 from modelcheck.report.explanations.source_text import (
     body_lines,
     mentioned_fields,
+    mentioned_keys,
     source_text,
     truncate,
 )
 from modelcheck.report.phrases import binding_lead
 from modelcheck.report.terminal import wrap_words
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.report.traces.state_diff import diff_states
+from modelcheck.report.traces.state_diff import ABSENT, diff_states
 from modelcheck.semantics import state_measures, truth_explanation
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
@@ -66,7 +68,7 @@ def explain_violation(
     match claim_result.kind:
         case kind if kind.is_invariant:
             (claim,) = [claim for claim in module.claims if claim.name == name]
-            lines = _explain_invariant(module, formatter, claim, binding, trace)
+            lines = _explain_invariant(module, formatter, claim, verdict)
             return formatter.align_values(lines)
         case ClaimKind.RECOVERABLE:
             (claim,) = module.recoverable_claims({name})
@@ -82,7 +84,7 @@ def explain_violation(
             abstract = module.refinement(name).abstract
             return _explain_refinement_failure(abstract, verdict.unmatched, width)
         case ClaimKind.DEADLOCK:
-            return _explain_deadlock(module, formatter, trace)
+            return _explain_deadlock(module, formatter, verdict)
         case ClaimKind.STUCK:
             return wrap_words(verdict.message or "", width)
         case ClaimKind.EVALUATION:
@@ -118,7 +120,7 @@ def explain_violation_unwrapped(
         formatter = ExplanationFormatter(sources, _UNLIMITED_WIDTH, _MAX_UNWRAPPED_CLAUSE_WIDTH)
         if claim.kind is ClaimKind.RECOVERABLE:
             return _explain_dead_end(module, formatter, claim, verdict)
-        return _explain_invariant(module, formatter, claim, verdict.binding, verdict.trace)
+        return _explain_invariant(module, formatter, claim, verdict)
     if verdict.assertion is not None:
         return [Line(0, verdict.message or ""), *assertion_lines(verdict.assertion)]
     lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
@@ -146,19 +148,20 @@ def assumption_lines(
 ) -> list[str]:
     """Return lines that explain why the assumption `name` is false."""
     (claim,) = [claim for claim in module.claims_of_kind(ClaimKind.ASSUME) if claim.name == name]
-    return _explain_first_false_binding(module, ExplanationFormatter(sources, width), claim, ())
+    return _explain_first_false_binding(module, ExplanationFormatter(sources, width), claim, None)
 
 
 def _explain_invariant(
-    module: Module, formatter: ExplanationFormatter, claim: Claim, binding: Binding, trace: Trace
+    module: Module, formatter: ExplanationFormatter, claim: Claim, violated: Violated
 ) -> list[Line]:
+    trace, binding = violated.trace, violated.binding
     last, lead = trace.steps[-1].state, binding_lead(binding)
     old = trace.steps[-2].state if trace.depth and claim.over_steps else None
     if last is None:
         return []
     if not module.has_bodies:
         lead += "this is false:"
-        return _explain_from_source(module, formatter.sources, claim, lead, last, old)
+        return _explain_from_source(module, formatter.sources, claim, violated, lead, old)
     try:
         explanation = truth_explanation.explain_claim(module, claim, binding, last, old)
     except EvaluationError:
@@ -175,7 +178,7 @@ def _explain_dead_end(
     """Explain a recoverable claim by what stays false after the trace, as far as that is known."""
     binding, last, future = violated.binding, violated.trace.steps[-1].state, violated.future
     if last is None or future is None:
-        lines = _explain_invariant(module, formatter, claim, binding, violated.trace)
+        lines = _explain_invariant(module, formatter, claim, violated)
         return [Line(0, f"{_NO_WAY_BACK} there,"), *lines]
     if module.has_bodies:
         why, is_lasting = truth_explanation.explain_lasting(
@@ -185,13 +188,15 @@ def _explain_dead_end(
         if not (is_lasting and future.is_complete):
             caveat = Line(0, "in later states, the reason may differ")
             return [Line(0, f"{_NO_WAY_BACK} there,"), *lines, caveat]
-    else:  # The whole method is quoted, so distinguish its fields.
-        lines = _explain_invariant(module, formatter, claim, binding, violated.trace)
+    else:  # The whole method is quoted, so distinguish what it reads.
+        lines = _explain_invariant(module, formatter, claim, violated)
+        now, *later = (path_values(module, state) for state in (last, *future.states))
         remarks = {
-            f"self.{field.name}": " (can still change)"
-            if any(state[index] != last[index] for state in future.states)
+            line.text: " (can still change)"
+            if any(values.get(line.text, ABSENT) != now[line.text] for values in later)
             else " (never changes again)" * future.is_complete
-            for index, field in enumerate(module.fields)
+            for line in lines
+            if line.text in now
         }
         lines = [
             replace(line, values=line.values and line.values + remarks.get(line.text, ""))
@@ -204,18 +209,20 @@ def _explain_from_source(
     module: Module,
     sources: Mapping[str, SourceFile],
     claim: Claim,
+    violated: Violated | None,
     lead: str,
-    state: State,
     old: State | None = None,
 ) -> list[Line]:
-    """Quote a claim that has no IR, and show the fields that it mentions."""
-    names = mentioned_fields(claim.function, module, sources)
-    values = [
-        Line(2, f"{owner}.{field.name}", format_value(snapshot[index]))
-        for owner, snapshot in (("old(self)", old), ("self", state))
-        for index, field in enumerate(module.fields)
-        if snapshot and field.name in names
-    ]
+    """Quote a claim that has no IR, and show what it reads. An assumption has no `violated`."""
+    values: list[Line] = []
+    if violated is not None:
+        keys = {
+            name: mentioned_keys(name, claim.function, sources, violated.binding)
+            for name in mentioned_fields(claim.function, module, sources)
+        }
+        for owner, state in (("old(self)", old), ("self", violated.trace.steps[-1].state)):
+            texts = PathSelector(module, state, violated.names_read).select(keys) if state else {}
+            values += [Line(2, owner + path.removeprefix("self"), texts[path]) for path in texts]
     quoted = _quoted_source(claim.function, sources, lead)
     return [*quoted, Line(0, "where:"), *values] if values else quoted
 
@@ -254,7 +261,7 @@ def _explain_claim_error(
     old = before if claims[0].over_steps else None
     if not module.has_bodies:
         lead = f"{binding_lead(violated.binding)}this raises:"
-        lines = _explain_from_source(module, formatter.sources, claims[0], lead, last, old)
+        lines = _explain_from_source(module, formatter.sources, claims[0], violated, lead, old)
         return formatter.align_values(lines)
     failure = truth_explanation.explain_error(module, claims[0], violated.binding, last, old)
     inner = () if failure is None else failure.names
@@ -265,8 +272,10 @@ def _explain_claim_error(
     return formatter.format_exception(failure, f"{lead}, this raises:" if lead else "this raises:")
 
 
-def _explain_deadlock(module: Module, formatter: ExplanationFormatter, trace: Trace) -> list[str]:
-    last = trace.steps[-1].state
+def _explain_deadlock(
+    module: Module, formatter: ExplanationFormatter, violated: Violated
+) -> list[str]:
+    last = violated.trace.steps[-1].state
     finals = module.claims_of_kind(ClaimKind.FINAL)
     text = "deadlock: no action is enabled in the last state"
     if any(claim.function.span.is_generated for claim in finals):
@@ -276,19 +285,20 @@ def _explain_deadlock(module: Module, formatter: ExplanationFormatter, trace: Tr
     lines = _wrap_words(f"{text}, and it is not final:", formatter.width)
     for claim in finals:
         lines += [
-            f"  {line}" for line in _explain_first_false_binding(module, formatter, claim, last)
+            f"  {line}" for line in _explain_first_false_binding(module, formatter, claim, violated)
         ]
     return lines
 
 
 def _explain_first_false_binding(
-    module: Module, formatter: ExplanationFormatter, claim: Claim, state: State
+    module: Module, formatter: ExplanationFormatter, claim: Claim, violated: Violated | None
 ) -> list[str]:
-    """Explain why `claim` is false in `state`, for the first binding that falsifies it."""
+    """Explain why `claim` is false in the last state, if any, for the first such binding."""
+    state = (violated and violated.trace.steps[-1].state) or ()
     if not module.has_bodies:
         lead = f"{claim.name}: this is false:"
         return formatter.align_values(
-            _explain_from_source(module, formatter.sources, claim, lead, state)
+            _explain_from_source(module, formatter.sources, claim, violated, lead)
         )
     try:
         for binding in enumerate_bindings(claim.function.parameters, Env({}, {})):

@@ -248,6 +248,8 @@ class Violated:
     future: Future | None = field(default=None, compare=False, repr=False)
     assertion: FalseGuard | None = field(default=None, compare=False, repr=False)
     """The condition of the `assert` that fails in the last step."""
+    names_read: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
+    """For a claim without IR, the attributes that it may read in the last state, if known."""
     hunt_seed: int | None = None
     """The seed of the hunt that found the trace, which then need not be a shortest one."""
 

@@ -83,7 +83,9 @@ def test_defaults_and_hidden_fields_are_omitted_unless_they_tell_records_apart(s
 
 @pytest.mark.thorough
 def test_a_plain_object_has_its_attributes_in_the_order_of_its_initialiser() -> None:
-    assert "Node(term=1, alive=True)" in report(PYTHON_TIER)
+    assert "Node(term=1, alive=True)" in report(
+        PYTHON_TIER.replace("all(node.term", "all(node.alive and node.term")
+    )
 
 
 @pytest.mark.thorough
@@ -183,3 +185,51 @@ def test_receipts_that_differ_only_at_the_end_have_different_labels() -> None:
     source = source.replace("        body = ", "        require(not self.network)\n        body = ")
     first, second = re.findall(r">\(…[^<]*", report(source, "html"))
     assert first != second
+
+
+BALLOTS = """
+from dataclasses import dataclass
+from typing import NamedTuple
+from modelcheck import Spec, action, invariant, require
+
+class Ballot(NamedTuple):
+    round: int
+    node: int
+
+@dataclass(frozen=True)
+class Promise:
+    source: int
+    target: int
+    ballot: Ballot = Ballot(0, 0)
+    accepted: Ballot = Ballot(0, 0)
+
+class Votes(Spec):
+    network: set[Promise] = {Promise(0, 1, Ballot(1, 0))}
+
+    @action
+    def receive(self, message: Promise):
+        require(message in self.network)
+        self.network = {Promise(1, 0, accepted=Ballot(0, 1))}
+
+    @invariant
+    def unanswered(self):
+        return all(message.source == 0 for message in self.network)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("extra", ["", "\n    ratio: float = 0.5\n"], ids=["compiled", "python"])
+def test_a_step_omits_default_records_and_does_not_repeat_its_long_argument(extra: str) -> None:
+    text = report(BALLOTS + extra)
+    assert "+ Promise(source=1, target=0, accepted=Ballot(0, 1))" in text
+    assert "- (the argument)" in text
+    assert "ballot=Ballot(1, 0)))" in text
+    assert "Ballot(0, 0)" not in text
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rest", ["", ", accepted=Ballot(0, 0)"])
+def test_a_text_selects_a_step_with_or_without_its_default_records(rest: str) -> None:
+    Path("spec.py").write_text(BALLOTS, encoding="utf-8")
+    text = f"Promise(source=0, target=1, ballot=Ballot(1, 0){rest})"
+    assert modelcheck.load("spec.py").initial_state.take("receive", text).violated_claims
