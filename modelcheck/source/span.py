@@ -26,15 +26,18 @@ class Span:
     column: int
     end_line: int
     end_column: int
+    inlined_at: tuple[Span, ...] = field(default=(), compare=False, repr=False)
+    """For a statement of a helper that the compiler has inlined, the calls that it replaces."""
 
     @property
     def is_generated(self) -> bool:
         """Whether it is empty, as for the code that the expansion of a process puts on a line."""
         return bool(self.line) and (self.line, self.column) == (self.end_line, self.end_column)
 
-    def __reduce__(self) -> tuple[type[Span], tuple[str, int, int, int, int]]:
+    def __reduce__(self) -> tuple[type[Span], tuple[object, ...]]:
         """Pickle compactly and quickly: a cached spec contains thousands of spans."""
-        return Span, (self.path, self.line, self.column, self.end_line, self.end_column)
+        position = self.line, self.column, self.end_line, self.end_column
+        return Span, (self.path, *position, self.inlined_at)
 
 
 NO_SPAN = Span("", 0, 0, 0, 0)

@@ -24,6 +24,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import expand_statements, has_node, rename, return_in_loop
 from modelcheck.ir.writes import writes
+from modelcheck.source.span import Span
 
 Body = tuple[Stmt, ...]
 
@@ -81,7 +82,14 @@ def inline_body(
     )
     if tail is None and return_in_loop(body):
         return None
+    body = tuple(_inlined_at(statement, call.span) for statement in body)
     return (*setup, *_without_returns(body, store, tail or ()))
+
+
+def _inlined_at(statement: Stmt, call: Span) -> Stmt:
+    """Record the call in the statement's span, so that a report can mark its line as executed."""
+    span = statement.span
+    return replace(statement, span=replace(span, inlined_at=(*span.inlined_at, call)))
 
 
 def _returns(statement: Stmt) -> bool:

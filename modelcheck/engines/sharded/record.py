@@ -255,7 +255,7 @@ def sum_slowdowns(slowdowns: Iterable[Slowdown]) -> tuple[Slowdown, ...]:
 
 
 def _cause_to_json(cause: Cause) -> dict[str, Any]:
-    span = list(astuple(cause.span))
+    *span, _inlined_at = astuple(cause.span)
     return {"reason": cause.reason, "help": cause.help, "span": span, "isError": cause.is_error}
 
 

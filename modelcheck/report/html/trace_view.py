@@ -387,13 +387,15 @@ class SnippetTable:
         self, execution: Execution, files: Collection[str]
     ) -> tuple[tuple[int, tuple[int, ...]], ...]:
         """Return the executed lines in `files` by snippet index."""
-        lit: dict[int, list[int]] = {}
-        for path, line in execution.inlined:
-            for index in self.intern_around(path, line) if path in files else ():
-                lit.setdefault(index, []).append(line)
-        for each in execution.functions:
-            if each.function.span.path in files:
-                lit.setdefault(self.intern(each.function), []).extend(each.lines)
+        called = {self.intern(x): x.span.path for x in execution.functions if x.span.path in files}
+        lit: dict[int, list[int]] = {index: [] for index in called}
+        for path, line in execution.lines:
+            if path in files:
+                shown = [
+                    x for x in called if called[x] == path and line in dict(self.snippets[x].lines)
+                ]
+                for index in shown or self.intern_around(path, line):
+                    lit.setdefault(index, []).append(line)
         return tuple((index, tuple(sorted(lines))) for index, lines in lit.items())
 
 

@@ -131,42 +131,28 @@ _N = TypeVar("_N", bound=Node)
 
 
 @frozen(slots=True)
-class ExecutedLines:
-    """A function that a step called, and the numbers of its executed lines."""
-
-    function: Function
-    lines: tuple[int, ...]
-
-
-@frozen(slots=True)
 class Execution:
-    """The executed lines of a step by function, and the locations that it read.
+    """The functions that a step called, the lines that it executed and the locations it read.
 
     Functions without a source file are omitted, as are ghost fields and the values that the step
     itself wrote before it read them.
     """
 
-    functions: tuple[ExecutedLines, ...]
+    functions: tuple[Function, ...]
     reads: tuple[locations.Location, ...]
-    inlined: tuple[tuple[str, int], ...] = ()
-    """The paths and lines that ran in generated functions, which span several of the user's."""
-
-
-def _statement_lines(statement: Stmt) -> range:
-    """Return the lines of a statement; for a compound statement, those of its header."""
-    span = statement.span
-    body = statement.then if isinstance(statement, If) else ()
-    body = statement.body if isinstance(statement, For) else body
-    end = max(span.line, body[0].span.line - 1) if body else span.end_line
-    return range(span.line, end + 1)
+    lines: tuple[tuple[str, int], ...] = ()
+    """The paths and lines that ran, also in helpers that are inlined, and so not in `functions`."""
 
 
 def _written_lines(statement: Stmt) -> Iterator[tuple[str, int]]:
-    """Yield the user's lines in a statement of a process, whose blocks may be anywhere."""
+    """Yield the user's lines in a statement, or in its header, and the calls inlined to it.
+
+    After inlining, the operands and the blocks of a statement may be in any function.
+    """
     head = statement.test if isinstance(statement, If) else statement
     head = statement.iterable if isinstance(statement, For) else head
-    for span in (node.span for node in walk(head) if node.span.line):
-        if not span.is_generated:
+    for span in (*statement.span.inlined_at, *(node.span for node in walk(head))):
+        if span.line and not span.is_generated:
             yield from ((span.path, line) for line in range(span.line, span.end_line + 1))
 
 
@@ -186,28 +172,26 @@ class Instrumenter:
         module = self._module
         function = module.init if step.action is None else module.action(step.action).function
         resumed = module.acting_instance(step.action, step.arguments, before)
-        inlined = [*resumed.place.sites[-1:]] if resumed else []
+        lines = [*resumed.place.sites[-1:]] if resumed else []
         if not module.has_bodies:
-            return Execution(() if resumed else (ExecutedLines(function, ()),), (), (*inlined,))
+            return Execution(() if resumed else (function,), (), (*lines,))
         fields = {} if before is None else named_fields(module, before)
         hits: list[tuple[int, environment.Env]] = []
         choices = environment.RecordedChoices(step.choices)
         start = environment.Env(fields, dict(step.arguments), choices=choices, probe_envs=hits)
         with suppress(environment.ActionDisabled, environment.EvaluationError):
             execute(self._instrument_function(function).body, start)
-        lines: dict[int, set[int]] = {}
         functions: dict[int, Function] = {}
         for number in dict.fromkeys(number for number, _ in hits if number in self._statements):
             owner, statement = self._statements[number]
-            if owner.span.is_generated or (resumed and owner is function):
-                inlined += _written_lines(statement)
-            elif owner.span.line and not statement.span.is_generated:
+            lines += _written_lines(statement)
+            is_process = owner.span.is_generated or (resumed and owner is function)
+            if not is_process and owner.span.line and not statement.span.is_generated:
                 functions[id(owner)] = owner
-                lines.setdefault(id(owner), set()).update(_statement_lines(statement))
         return Execution(
-            tuple(ExecutedLines(owner, (*sorted(lines[key]),)) for key, owner in functions.items()),
+            tuple(functions.values()),
             () if before is None else tuple(dict.fromkeys(self._locations_read(fields, hits))),
-            tuple(dict.fromkeys(inlined)),
+            tuple(dict.fromkeys(lines)),
         )
 
     def _locations_read(

@@ -473,6 +473,53 @@ def test_the_lines_after_a_read_of_a_defaultdict_are_shown_as_executed(views: Vi
     ]
 
 
+INLINED = """
+from dataclasses import dataclass, field
+
+@dataclass
+class Replica:
+    log: list[int] = field(default_factory=list)
+
+    def store(self, entry: int) -> bool:
+        if len(self.log) > 1:
+            return False
+        self.log.append(entry)
+        return True
+
+class Replicas(Spec):
+    replicas: list[Replica] = [Replica(), Replica()]
+    stored: bool = False
+
+    @action
+    def write(self, is_first: bool) -> None:
+        replica = self.replicas[0]
+        if is_first:
+            self.stored = False
+        else:
+            self.forward(replica)
+
+    def forward(self, replica: Replica) -> None:
+        self.stored = replica.store(1)
+
+    @invariant
+    def is_empty(self) -> bool:
+        return not self.stored
+"""
+
+
+@pytest.mark.thorough
+def test_the_executed_lines_include_inlined_helpers_and_their_calls(views: ViewBuilder) -> None:
+    assert sorted(executed_lines(views.run(INLINED), 1)) == [
+        "if is_first:",
+        "if len(self.log) > 1:",
+        "replica = self.replicas[0]",
+        "return True",
+        "self.forward(replica)",
+        "self.log.append(entry)",
+        "self.stored = replica.store(1)",
+    ]
+
+
 @pytest.mark.thorough
 def test_a_claim_is_true_until_the_step_that_violates_it(views: ViewBuilder) -> None:
     run = views.run(CRASH)
