@@ -20,15 +20,18 @@ from modelcheck.report.explanations import violations
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import TraceView
 from modelcheck.report.phrases import claim_docstring, first_paragraph, parameters_text
+from modelcheck.report.processes.attribution import Attribution
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.semantics.results.state_analysis import ClaimValue, EnabledStep
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
-from modelcheck.semantics.trace import State, format_binding
+from modelcheck.semantics.trace import State, Trace, format_binding
 from modelcheck.traces.claim_reads import names_read
-from modelcheck.traces.disabled_actions import failed_assertion
+from modelcheck.traces.disabled_actions import acting_process, failed_assertion
 
 _PAGE_SIZE: Final = 50
+_MAX_ATTRIBUTED_STEPS: Final = 1000
+"""Each enabled step is analysed with the whole trace.  Past this total, its parameters decide."""
 
 
 class PageRenderer:
@@ -155,6 +158,7 @@ class PageRenderer:
         """Return the page with this number, or the nearest, of the steps that match `query`."""
         state, steps, disabled = position.state, position.steps, position.disabled
         varying = self._varying_fields(steps) if state is None else ()
+        steps = self._in_lanes(position, steps)
         matching = [
             step
             for step in steps
@@ -182,6 +186,17 @@ class PageRenderer:
             omitted_disabled=max(0, len(blocked) - _PAGE_SIZE),
         )
 
+    def _in_lanes(self, position: Position, steps: Sequence[EnabledStep]) -> Sequence[EnabledStep]:
+        """Give each step the process in whose lane the diagram would show it."""
+        if position.state is None or len(steps) * (position.depth + 1) > _MAX_ATTRIBUTED_STEPS:
+            return steps
+        traces = (Trace((*position.trace.steps, enabled.step)) for enabled in steps)
+        actors = (Attribution(self._analyser, trace).actors[-1] for trace in traces)
+        return [
+            enabled if actor is None else replace(enabled, process=actor.name)
+            for enabled, actor in zip(steps, actors, strict=True)
+        ]
+
     def _button(
         self, state: State | None, enabled: EnabledStep, varying: Sequence[tuple[int, str]]
     ) -> views.StepButton:
@@ -191,6 +206,7 @@ class PageRenderer:
         if action is not None and (thread := self._stepper.threads.parameter(action)) is not None:
             by = thread.name
         resumed = self._module.acting_instance(step.action, step.arguments, state)
+        declared = action and acting_process(self._stepper.threads, action, step.arguments)
         tags = {
             **({resumed.short_location: not resumed.place.is_fault} if resumed else {}),
             "fault": enabled.is_fault,
@@ -203,7 +219,7 @@ class PageRenderer:
             arguments=", ".join(
                 format_value(value)
                 for name, value in step.arguments
-                if name != by or enabled.process is None
+                if name != by or enabled.process is None or enabled.process != declared
             ),
             detail=_field_values(varying, enabled)
             or "; ".join(choice_lines(self._labeler.label_choices(state, step))),

@@ -14,6 +14,7 @@ from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.explanations.violations import explain_violation
 from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_report import SCHEMA, binding_json, call_json, explanation_json
+from modelcheck.report.step_table import format_step
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines
 from modelcheck.report.text.counterexamples import (
     add_blocked_rows,
@@ -23,7 +24,6 @@ from modelcheck.report.text.counterexamples import (
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics import truth_explanation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.results.verdict import Violated

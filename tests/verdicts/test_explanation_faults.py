@@ -59,7 +59,7 @@ holds = []
 CHECK = "check climb.py --engine python"
 DEADLOCK = 11
 NOTE = "note: an internal error (KeyError: 'injected') left out"
-STEP_TABLE = "modelcheck.report.traces.step_table._actor_and_action"
+STEP_TABLE = "modelcheck.report.step_table._actor_and_action"
 GUARDS = "modelcheck.traces.disabled_actions._ActionProber.__init__"
 RENDERERS = {
     "text": STEP_TABLE,
@@ -159,7 +159,7 @@ def test_a_failed_test_shows_the_plain_trace(inject):
 @pytest.mark.thorough
 def test_a_replay_keeps_its_verdict(inject, mc):
     Path("run.json").write_text(json.dumps(mc(CHECK, "--json").json))
-    inject("modelcheck.report.traces.step_table._changes_cell")
+    inject("modelcheck.report.step_table._changes_cell")
     inject(GUARDS)
     done = mc("replay climb.py run.json")
     assert (done.code, "1. ascend()" in done.out, NOTE in done.err) == (0, True, True)

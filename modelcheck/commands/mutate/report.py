@@ -13,8 +13,8 @@ from modelcheck.report.json_report import timed_report, trace_json
 from modelcheck.report.json_values import Json
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason, no_verdict_object
 from modelcheck.report.phrases import steps_text
+from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
-from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.exit_codes import ExitCode

@@ -18,8 +18,8 @@ from modelcheck.liveness.lasso_validation import LassoEvaluator
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.report.errors import ReportSpecMismatch
 from modelcheck.report.saved_traces import SavedTrace, adapt_steps, is_compatible, trace_subject
+from modelcheck.report.step_table import format_step
 from modelcheck.report.text.replay import CrossReplaySummary, refusal_lines
-from modelcheck.report.traces.step_table import format_step
 from modelcheck.runner.histories import explain_trace, with_events
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.semantics.trace import Binding, ProjectedStep, Step, Trace

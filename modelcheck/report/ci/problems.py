@@ -11,8 +11,8 @@ from modelcheck.report import phrases
 from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.notes import python_tier_note
+from modelcheck.report.step_table import format_step
 from modelcheck.report.traces.events import event_lines, visible_changes
-from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Trace, format_binding
 from modelcheck.source.frozen import frozen

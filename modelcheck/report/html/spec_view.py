@@ -36,6 +36,7 @@ from modelcheck.report.notes import cut_short_text, dead_code_lines, python_tier
 from modelcheck.report.processes.data_flow import fields_read
 from modelcheck.report.profile import profile_tables, summary_rows
 from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.step_table import format_step
 from modelcheck.report.terminal import LabeledRows, RenderOptions
 from modelcheck.report.text.check import add_statistics, titled_report
 from modelcheck.report.text.prove import (
@@ -45,7 +46,6 @@ from modelcheck.report.text.prove import (
     required_assumption_text,
 )
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.report.traces.step_table import format_step
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import StuckInstance
 from modelcheck.semantics.trace import Binding, Trace, format_binding

@@ -50,7 +50,7 @@ def cell_paths(
 ) -> tuple[CellPath, ...]:
     """Return the cells of the state tables for a trace with these `states`, at least one.
 
-    `read` names the fields that the claim reads.  `columns` has the fields with an entry for each node.
+    `read` names the fields that the claim reads.  `columns` has those that are by node.
     """
     paths: list[CellPath] = []
     for number, (field, value) in enumerate(zip(module.fields, states[0], strict=True)):

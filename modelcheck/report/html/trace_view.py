@@ -21,16 +21,17 @@ from modelcheck.report.html.sequence_diagram import drop_idle_lanes
 from modelcheck.report.html.state_table import CellPath, NodeColumns, cell_paths, cell_values
 from modelcheck.report.phrases import cycle_shift_text, first_paragraph
 from modelcheck.report.processes import lanes
+from modelcheck.report.processes.attribution import Attribution
 from modelcheck.report.processes.data_flow import contended_fields, fields_read, trace_reads
 from modelcheck.report.processes.interaction import Interaction
 from modelcheck.report.processes.locations import Location, Selector
 from modelcheck.report.processes.python_tier import source_reads, with_observed_types
 from modelcheck.report.processes.step_facts import Execution, StepAnalyser
+from modelcheck.report.step_table import arrival_text, format_step
 from modelcheck.report.traces.choice_labels import choice_lines
 from modelcheck.report.traces.events import event_lines, event_text, exception_lines, hidden_fields
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import StateChange, diff_states
-from modelcheck.report.traces.step_table import arrival_text, format_step
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
 from modelcheck.semantics.ltl import atom_holds_at, ground_claim
@@ -127,16 +128,15 @@ class _ViewBuilder:
         context: TraceContext,
         analyser: StepAnalyser,
     ) -> None:
-        self._interaction = interaction = Interaction(
-            analyser, trace, context.actors, context.processes
-        )
-        facts, threads, actors = interaction.facts, analyser.threads, interaction.actors
+        self._attribution = attribution = Attribution(analyser, trace, context.actors)
+        self._interaction = interaction = Interaction(attribution, context.processes)
+        facts, threads, actors = attribution.facts, analyser.threads, attribution.actors
         module = with_observed_types(module, trace)
         self._module, self._trace, self._context = module, trace, context
         self._facts, self._threads = facts, threads
         self._claim_fields = _claim_fields(module, sources, context.functions)
         self._paths = _shown_paths(
-            module, trace, self._claim_fields, threads, interaction.names.columns
+            module, trace, self._claim_fields, threads, attribution.names.columns
         )
         self._cells = cell_values(self._paths, (step.state for step in trace.steps))
 
@@ -223,11 +223,11 @@ class _ViewBuilder:
 
     def _is_own_state(self, path: CellPath, number: int) -> bool:
         """Return whether a cell is of the node that takes a step, in a trace with messages."""
-        actor, place, interaction = self._actors[number], path.place, self._interaction
-        if actor is None or not interaction.messages:
+        actor, place, inference = self._actors[number], path.place, self._attribution.inference
+        if actor is None or not self._interaction.messages:
             return False
-        is_channel = Location(place.field, path.path).collection in interaction.inference.channels
-        owner = interaction.inference.aliases.get(place.field, place.field)
+        is_channel = Location(place.field, path.path).collection in inference.channels
+        owner = inference.aliases.get(place.field, place.field)
         return not is_channel and actor.name in {place.column, owner}
 
     def _changes(self, number: int, resumed: Instance | None) -> list[tuple[str, str]]:

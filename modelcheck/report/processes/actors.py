@@ -101,7 +101,7 @@ class StepEvidence:
     def keys(self, tables: Collection[str]) -> set[Value]:
         """Return the keys at which the step changes one of `tables`; additions count last."""
         for entries in (self.overwritten, self.changed):
-            if keys := {key for table, key in entries if table in tables and key is not None}:
+            if keys := {key for table, key in entries if table in tables} - {None}:
                 return keys
         return set()
 
@@ -163,12 +163,12 @@ class ActorInference:
         self.channels = {
             x.element.place.collection
             for x in transfers
-            if (x.is_taken and x.sent and not x.stays)
+            if (x.is_taken and x.sent and not (x.stays and x.element.place.keys))
             or envelopes.named_recipient(message_fields(x.element.value)) is not None
         }
         self.evidence = [self._gather(*each, threads) for each in enumerate(trace.steps)]
         for step, actor in zip(self.evidence, given or (), strict=False):
-            step.declared = actor and Thread("", actor)
+            step.declared = None if actor is None else Thread("", actor)
         for transfer in transfers:
             if transfer.is_taken:
                 self.evidence[transfer.ended or 0].taken.append(transfer)
@@ -228,7 +228,7 @@ class ActorInference:
         )
         evidence.overwritten = {*map(_entry, (*changes.written, *removed))}
         evidence.changed = evidence.overwritten | {*map(_entry, added)}
-        evidence.counters = {_entry(place) for place in changes.incremented if not place.path}
+        evidence.counters = {*map(_entry, changes.incremented)}
         places = (*changes.written, *removed, *added)
         evidence.objects = {x.field for x in places if x.path and isinstance(x.path[0], Selector)}
         return evidence
@@ -388,7 +388,7 @@ class ActorInference:
         )
 
     def exchange(self, step: StepEvidence) -> tuple[Value, Value] | None:
-        """Return the sender and the recipient of a step like `gossip(src, dst)`, without a network."""
+        """Return the two ends of a step like `gossip(src, dst)`, which uses no network."""
         arguments = dict(step.step.arguments)
         pair = envelopes.named_sender(arguments), envelopes.named_recipient(arguments)
         is_direct = not (
@@ -398,7 +398,7 @@ class ActorInference:
         return pair if is_direct and None not in pair and pair[1] in changed - {pair[0]} else None
 
     def _is_read_by_unnamed_node(self, step: StepEvidence, node: Value) -> bool:
-        """Return whether a step only reads records that `node` has sent, as `tm_receive(r)` does."""
+        """Return whether a step only reads what `node` has sent, as `tm_receive(r)` does."""
         number = len(self.ends)
         changes = self._changes[number]
         touched = (x.place for x in (*changes.added, *changes.removed))
@@ -517,7 +517,9 @@ class ActorInference:
             for step, ends in steps
             if ends.actor is not None
             for entry in step.changed
-            if entry.key is None and (step.taken or entry not in step.counters)
+            if entry.key is None
+            # A counter may bound the model, and the elements of a sort share their plain fields.
+            and (step.taken or not (entry in step.counters or isinstance(ends.actor, Atom)))
         )
 
     def _find_aliases(self) -> dict[Value, Value]:

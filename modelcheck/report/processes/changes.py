@@ -36,7 +36,7 @@ class Changes:
     """What a step does to the state of the protocol.
 
     `heads` has the removed elements that were first in a list.  `incremented` has the written
-    places that rose by one, as a counter that bounds the model does.
+    fields that rose by one, as a counter that bounds the model does.
     """
 
     added: list[Element] = field(default_factory=list[Element])
@@ -91,7 +91,7 @@ class _Differ:
             changes.heads.add(Element(place, old[0]))
         if gone == come:
             changes.written.append(place)
-        if isinstance(old, int) and not isinstance(old, bool) and new == old + 1:
+        if not place.path and type(old) is int and new == old + 1:
             changes.incremented.add(place)
 
     def _paired_parts(
@@ -127,8 +127,9 @@ class _Differ:
 
 def _as_list(value: Value | Absent) -> Value | Absent:
     """Return a tuple as a list: without an IR, a `tuple[T, ...]` is a record like any tuple."""
-    is_tuple = isinstance(value, val.Record) and val.is_tuple(value.type_name)
-    return value.values if is_tuple else value
+    if isinstance(value, val.Record) and val.is_tuple(value.type_name):
+        return value.values
+    return value
 
 
 def _is_replaced(old: Value | Absent, new: Value | Absent) -> bool:
@@ -141,7 +142,7 @@ def _collections(record: val.Record) -> list[tuple[Selector, Value]]:
 
 
 def _entry(mapping: val.MapValue, key: Value) -> Value | Absent:
-    return mapping[key] if key in mapping else ABSENT
+    return Location("", (key,)).value_in(mapping)
 
 
 def _elements(value: Value | Absent) -> Counter[Value]:

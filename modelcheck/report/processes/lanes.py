@@ -53,8 +53,8 @@ def trace_participants(
 ) -> tuple[Atom, ...]:
     """Return all elements of the sorts that act or can be faulty, then the sortless processes.
 
-    Those are the instances of `@process`, the `plain_nodes`, the processes of events and in `named`,
-    and lastly the others that are `involved` in a step or a message.
+    Those are the instances of `@process`, the `plain_nodes`, the processes of events and in
+    `named`, and lastly the others that are `involved` in a step or a message.
     """
     recorded = {process_lane(event.process) for step in trace.steps for event in step.events or ()}
     recorded.update(map(process_lane, named))

@@ -19,7 +19,7 @@ from modelcheck.source.frozen import frozen
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from modelcheck.report.processes.interaction import Interaction
+    from modelcheck.report.processes.attribution import Attribution
     from modelcheck.report.processes.transfers import Transfer
 
 
@@ -58,22 +58,22 @@ class Arrow:
     value: Value = None
 
 
-def infer_arrows(interaction: Interaction) -> list[Arrow]:
+def infer_arrows(attribution: Attribution) -> list[Arrow]:
     """Return the arrows of a trace, in no particular order."""
     transferred = [
         (transfer, arrow)
-        for transfer in interaction.transfers
-        if transfer.sent and (arrow := _transfer_arrow(interaction, transfer))
+        for transfer in attribution.transfers
+        if transfer.sent and (arrow := _transfer_arrow(attribution, transfer))
     ]
     # A node that takes back its own element has not sent it, unless others use that field too.
-    channels = {x.name for x in interaction.module.fields if locations.is_channel_type(x.type)}
+    channels = {x.name for x in attribution.module.fields if locations.is_channel_type(x.type)}
     channels.update(
         transfer.element.place.collection
         for transfer, arrow in transferred
         if arrow.taken and (arrow.source != arrow.target or _has_recipient(transfer.element))
     )
-    emptied = {x.place.collection for changes in interaction.changes for x in changes.removed}
-    read = [*_read_arrows(interaction, emptied)]
+    emptied = {x.place.collection for changes in attribution.changes for x in changes.removed}
+    read = [*_read_arrows(attribution, emptied)]
     seen = {(arrow.value, arrow.sent, arrow.target) for arrow in read}
     arrows = [
         arrow
@@ -82,11 +82,11 @@ def infer_arrows(interaction: Interaction) -> list[Arrow]:
         # Where elements stay for ever, nothing shows that one is still on its way.
         if arrow.taken
         or (
-            _is_consumed(interaction, transfer, emptied)
+            _is_consumed(attribution, transfer, emptied)
             and (arrow.value, arrow.sent, arrow.target) not in seen
         )
     ]
-    return [*arrows, *read, *_direct_arrows(interaction)]
+    return [*arrows, *read, *_direct_arrows(attribution)]
 
 
 def _has_recipient(element: Element) -> bool:
@@ -96,14 +96,14 @@ def _has_recipient(element: Element) -> bool:
     return envelopes.named_recipient(fields) is not None or len(atoms) > len({*atoms})
 
 
-def _is_consumed(interaction: Interaction, transfer: Transfer, emptied: set[str]) -> bool:
+def _is_consumed(attribution: Attribution, transfer: Transfer, emptied: set[str]) -> bool:
     name = transfer.element.place.collection
-    fields = (x for x in interaction.module.fields if x.name == name)
+    fields = (x for x in attribution.module.fields if x.name == name)
     return name in emptied or any(locations.is_channel_type(x.type) for x in fields)
 
 
-def _transfer_arrow(interaction: Interaction, transfer: Transfer) -> Arrow | None:
-    inference, names, element = interaction.inference, interaction.names, transfer.element
+def _transfer_arrow(attribution: Attribution, transfer: Transfer) -> Arrow | None:
+    inference, names, element = attribution.inference, attribution.names, transfer.element
     sending = inference.ends[transfer.sent]
     if sending.sender is None and sending.actor is not None:
         return None  # The step has changed several nodes.
@@ -121,60 +121,60 @@ def _transfer_arrow(interaction: Interaction, transfer: Transfer) -> Arrow | Non
     else:
         receiver = inference.ends[number].receiver
         target = names.of_step(inference.evidence[number], receiver, is_receiver=True)
-        if not _may_take(interaction, element, recipient, receiver):
+        if not _may_take(attribution, element, recipient, receiver):
             return None
     if None in (source, target) and not message_fields(element.value):
         return None  # A plain value is as likely to be shared data.
-    contents = _contents(interaction, element)
+    contents = _contents(attribution, element)
     return Arrow(contents, source, target, transfer.sent, number, transfer.is_lost, element.value)
 
 
-def _may_take(interaction: Interaction, element: Element, recipient: Value, taker: Value) -> bool:
+def _may_take(attribution: Attribution, element: Element, recipient: Value, taker: Value) -> bool:
     """Return whether an element that `taker` removes or reads is a message to it."""
-    is_name = taker in interaction.inference.names
+    is_name = taker in attribution.inference.names
     if isinstance(element.value, Atom) and not element.place.keys and not is_name:
-        actors = {ends.actor for ends in interaction.inference.ends}
+        actors = {ends.actor for ends in attribution.inference.ends}
         return element.value == taker or element.value not in actors  # Not a set of members.
     # An address that is no other node's may be that of a named one.
     return recipient in {None, taker} or (is_name and not _has_recipient(element))
 
 
-def _read_arrows(interaction: Interaction, consumed: set[str]) -> Iterator[Arrow]:
+def _read_arrows(attribution: Attribution, consumed: set[str]) -> Iterator[Arrow]:
     """Yield the arrows of the messages that are read, in fields other than `consumed`."""
-    if not interaction.module.has_bodies:
+    if not attribution.module.has_bodies:
         return
-    actors, ends = interaction.actors, interaction.inference.ends
-    for item, sent, taken in read_messages(interaction.trace, interaction.facts, actors):
+    actors, ends = attribution.actors, attribution.inference.ends
+    for item, sent, taken in read_messages(attribution.trace, attribution.facts, actors):
         element = Element(locations.Location(item.field, item.path), item.value)
         recipient = envelopes.named_recipient(message_fields(item.value))
-        recipient = interaction.inference.aliases.get(recipient, recipient)
-        _, emptied = interaction.facts[taken].entry_changes
+        recipient = attribution.inference.aliases.get(recipient, recipient)
+        _, emptied = attribution.facts[taken].entry_changes
         is_plain_slot = item in emptied and not isinstance(item.value, Record)
         is_followed = item.field in consumed and not is_plain_slot
         if not is_followed and recipient in {None, ends[taken].receiver}:
-            contents = _contents(interaction, element)
+            contents = _contents(attribution, element)
             yield Arrow(contents, actors[sent], actors[taken], sent, taken, value=item.value)
 
 
-def _direct_arrows(interaction: Interaction) -> Iterator[Arrow]:
+def _direct_arrows(attribution: Attribution) -> Iterator[Arrow]:
     """Yield the messages that are never in the state: see `hears` and `ActorInference.exchange`."""
-    module, inference = interaction.module, interaction.inference
+    module, inference = attribution.module, attribution.inference
     for number, step in enumerate(inference.evidence):
         if step.step.action is None:
             continue
-        arguments, target = step.step.arguments, interaction.actors[number]
+        arguments, target = step.step.arguments, attribution.actors[number]
         if (source := lanes.external_sender(module, step.step)) is not None:
             by = module.action(step.step.action).by
             text = ", ".join(format_value(value) for name, value in arguments if name != by)
             yield Arrow(Contents("", (), text or step.step.action), source, target, number, number)
         elif (pair := inference.exchange(step)) is not None:
-            source, target = (interaction.names.of_step(step, node) for node in pair)
+            source, target = (attribution.names.of_step(step, node) for node in pair)
             yield Arrow(Contents("", (), step.step.action), source, target, number, number)
 
 
-def _contents(interaction: Interaction, element: Element) -> Contents:
+def _contents(attribution: Attribution, element: Element) -> Contents:
     """Return what an arrow says: a message without the addresses that its ends show."""
-    value, place, inference = element.value, element.place, interaction.inference
+    value, place, inference = element.value, element.place, attribution.inference
     fields = message_fields(value)
     if not fields:
         text = format_value(value)
@@ -196,7 +196,7 @@ def _contents(interaction: Interaction, element: Element) -> Contents:
         ]
         if len(fields) > 1 and addresses.isdisjoint(learned):
             addresses.add(next(iter(learned), ""))  # A later one may equal it by chance.
-    contents = envelopes.message_contents(value, addresses, dict(interaction.module.record_styles))
+    contents = envelopes.message_contents(value, addresses, dict(attribution.module.record_styles))
     if contents.kind:
         return contents
     return Contents(place.collection, contents.fields, f"{place.collection}: {contents.text}")

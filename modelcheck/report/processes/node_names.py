@@ -54,12 +54,8 @@ class NodeNames:
         self, module: Module, trace: Trace, threads: Threads, inference: ActorInference
     ) -> None:
         self._module, self._threads, self._inference = module, threads, inference
-        last = (
-            dict(zip(module.field_names(), *trace.states[-1:], strict=False))
-            if trace.states
-            else {}
-        )
-        self._entries = {name: _entries(value) for name, value in last.items()}
+        last = zip(module.field_names(), trace.states[-1] if trace.states else (), strict=False)
+        self._entries = {name: _entries(value) for name, value in last}
         self._roles: list[_Role] = []
         for step, ends in zip(inference.evidence, inference.ends, strict=True):
             for node in {*ends} - {None} - inference.names:

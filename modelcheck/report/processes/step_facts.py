@@ -73,7 +73,7 @@ class StepFacts:
 
     @cached_property
     def writes_several_fields(self) -> bool:
-        """Whether the step's action is known to write more than one field, in this step or another."""
+        """Whether the step's action is known to be able to write more than one field."""
         name, module = self._step.action, self._module
         body = module.action(name).function.body if name and module.has_bodies else ()
         return len(block_effects(body).fields) > 1

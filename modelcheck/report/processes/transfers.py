@@ -132,7 +132,7 @@ class _Tracker:
             if source is not None:
                 origins[index] = self._remove(source, removed) if source in removed else 0
         is_interruption = self._is_interruption(step)
-        taken = [] if is_interruption else self._taken(number, removed)
+        taken: list[Element] = [] if is_interruption else self._taken(number, removed)
         for element in [*removed]:
             sent = self._remove(element, removed)
             if element in taken or is_interruption:
@@ -162,7 +162,10 @@ class _Tracker:
         self, element: Element, removed: Sequence[Element], step: Step, changes: Changes
     ) -> Element | None:
         """Return the message of which the network makes `element`, by moving, ageing or copying."""
-        if {*changes.written} - changes.incremented:
+        others = (x for x in removed if not _is_same_message(x, element))
+        if {*changes.written} - changes.incremented or any(
+            _is_argument(x.value, step) for x in others
+        ):
             return None
         if self.pending.get(element) and _is_argument(element.value, step):
             return element

@@ -11,10 +11,10 @@ from modelcheck.report import phrases
 from modelcheck.report.explanations import liveness, violations
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.vacuity import constraint_exit_text, vacuity_line, vacuity_trace
+from modelcheck.report.step_table import MAX_UNELIDED_STEPS, step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
 from modelcheck.report.traces.events import hidden_fields
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.report.traces.step_table import MAX_UNELIDED_STEPS, step_table
 from modelcheck.semantics.results.verdict import LassoLoop, PropertyResult, Violated
 from modelcheck.semantics.trace import Trace, format_binding
 from modelcheck.source.frozen import frozen

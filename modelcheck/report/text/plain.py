@@ -44,7 +44,7 @@ def steps_or_plain(
     module: Typed, trace: Trace, options: RenderOptions, loop: int | None = None
 ) -> str:
     """Return the table of steps, or the plain steps if that fails."""
-    from modelcheck.report.traces.step_table import step_table  # slow to load
+    from modelcheck.report.step_table import step_table  # slow to load
 
     with optional_explanation("the table of steps"):
         return step_table(module, trace, options, loop=loop)

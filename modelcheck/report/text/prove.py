@@ -12,10 +12,10 @@ from modelcheck.ir.values import RecordDisplay, format_value
 from modelcheck.report import phrases
 from modelcheck.report.explanations.vacuity import vacuity_line
 from modelcheck.report.notes import cross_check_rows
+from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
 from modelcheck.report.text.counterexamples import lasso_blocks, violation_head
 from modelcheck.report.text.result_line import recheck_result
-from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.proof import (
     BOUNDS_LEMMA_PREFIX,

@@ -10,12 +10,12 @@ from modelcheck.ir.values import Value, format_value
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.violations import wrap_explanation
 from modelcheck.report.phrases import location_text, steps_text
+from modelcheck.report.step_table import change_text, format_step
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
 from modelcheck.report.text.plain import steps_or_plain
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import diff_states
-from modelcheck.report.traces.step_table import change_text, format_step
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds

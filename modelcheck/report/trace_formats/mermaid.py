@@ -9,6 +9,7 @@ from typing import Final
 
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes import lanes
+from modelcheck.report.processes.attribution import Attribution
 from modelcheck.report.processes.interaction import Interaction
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.processes.step_facts import StepAnalyser
@@ -31,12 +32,9 @@ _STEP_WIDTH: Final = 32
 def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
     module, trace = selected.module, selected.trace
-    interaction = Interaction(StepAnalyser(module), trace)
-    actors, participants, messages = (
-        interaction.actors,
-        interaction.participants,
-        interaction.messages,
-    )
+    attribution = Attribution(StepAnalyser(module), trace)
+    interaction, actors = Interaction(attribution), attribution.actors
+    participants, messages = interaction.participants, interaction.messages
     columns = lanes.build_lanes(module, trace, actors, participants, selected.binding)
     names = [column.name for column in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]

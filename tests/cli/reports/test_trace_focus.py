@@ -14,7 +14,7 @@ from support.fixtures import Mc, Write
 from modelcheck.ir.values import Atom, BagValue, Record
 from modelcheck.report.processes.data_flow import unrelated_steps
 from modelcheck.report.traces.projection import parse_projection
-from modelcheck.report.traces.step_table import ElidedSteps, elide_steps
+from modelcheck.report.step_table import ElidedSteps, elide_steps
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.trace import Step, Trace
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from modelcheck.report.traces.step_table import (
+from modelcheck.report.step_table import (
     MAX_UNELIDED_STEPS,
     ElidedSteps,
     TraceRow,

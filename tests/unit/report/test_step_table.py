@@ -26,13 +26,13 @@ from modelcheck.ir.stmt import (
 )
 from modelcheck.ir.types import INT, ListType, RecordType, SetType, SortType
 from modelcheck.ir.values import Atom, Record, Value
+from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.traces.choice_labels import (
     ChoiceLabeler,
     choice_lines,
     nondeterministic_init_fields,
 )
-from modelcheck.report.traces.step_table import step_table
 from modelcheck.semantics.trace import Step, Trace
 
 P = SortType("P", 2, symmetric=False)

@@ -9,7 +9,7 @@ from itertools import groupby, pairwise, takewhile
 from pathlib import PurePath
 from typing import Final, TypeAlias
 
-from modelcheck.ir.module import Module, Typed
+from modelcheck.ir.module import Action, Module, Typed
 from modelcheck.ir.values import Record, Value, aliased, format_frame, format_value
 from modelcheck.report import terminal
 from modelcheck.report.phrases import cycle_shift_text, state_text
@@ -24,6 +24,7 @@ from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import ABSENT, StateChange, diff_states
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
@@ -66,10 +67,8 @@ def step_table(
     shown = _elided_rows(module, trace, loop, needed) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
     number_width = max(4, digits + (0 if loop is None else 2))
-    steps = [trace.steps[row] for row in shown if isinstance(row, int)]
-    heads = _actor_and_action_cells(
-        module, steps, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH
-    )
+    heads = _heads(module, trace, [row for row in shown if isinstance(row, int)])
+    heads = _wrap_heads(heads, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH)
     room = width - number_width - _TOTAL_GAP_WIDTH - _MIN_PROCESS_CHANGES_WIDTH
     heads = _with_lines(module, trace, shown, heads, room)
     has_actors = any(actor for actor, _ in heads)
@@ -156,11 +155,31 @@ def _mark_loop_row(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
     return (f"| {number:>{digits}}", *others)
 
 
-def _actor_and_action_cells(
-    module: Module, steps: Sequence[Step], width: int
-) -> list[tuple[str, str]]:
-    """Return each step's actor and action, wrapped so that together they fit into `width`."""
-    heads = [_actor_and_action(module, step) for step in steps]
+def _heads(module: Typed, trace: Trace, numbers: Sequence[int]) -> list[tuple[str, str]]:
+    """Return the actor and the action of the steps with these `numbers`, as a diagram has them."""
+    heads = [_actor_and_action(module, trace.steps[number]) for number in numbers]
+    actions = {action.name: action for action in module.actions}
+    if not all(step.action in actions for step in trace.steps[1:]):  # a trace of another class
+        return heads
+    with optional_explanation("the actors of some steps"):
+        # Slow to load, and a check that holds prints no trace.
+        from modelcheck.report.processes.attribution import Attribution
+        from modelcheck.report.processes.step_facts import StepAnalyser
+
+        attribution = Attribution(StepAnalyser(module), trace)
+        for index, number in enumerate(numbers):
+            step, actor = trace.steps[number], attribution.actors[number]
+            if step.action is None or module.acting_instance(step.action):
+                continue
+            action, omitted = actions[step.action], attribution.actor_parameter(number)
+            is_victim = module.processes and action.fault
+            if not (is_victim or (action.is_by_recipient and omitted == action.by)):
+                heads[index] = actor.name if actor else "", _call_text(action, step, omitted)
+    return heads
+
+
+def _wrap_heads(heads: Sequence[tuple[str, str]], width: int) -> list[tuple[str, str]]:
+    """Wrap the actors and actions of steps so that together they fit into `width`."""
     actor_width = max(len(actor) for actor, _ in heads)
     action_width = min(_MAX_ACTION_WIDTH, max(len(action) for _, action in heads))
     if actor_width + action_width > width:
@@ -232,12 +251,15 @@ def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     # A fault such as `crash(w)` names its actor as the steps of that instance do.
     named = [x.name for x in module.instances(step.state) if who and x.identifier == actor]
     who = named[0] if len(named) == 1 else who
-    others = ", ".join(
-        action.argument_text(name, value)
-        for name, value in step.arguments
-        if name != action.by or action.is_by_recipient
+    return action.actor or who, _call_text(
+        action, step, None if action.is_by_recipient else action.by
     )
-    return action.actor or who, f"{step.action}({others})" if others else step.action
+
+
+def _call_text(action: Action, step: Step, omitted: str | None) -> str:
+    """Return an action with its arguments, except that of the parameter `omitted`."""
+    texts = [action.argument_text(name, value) for name, value in step.arguments if name != omitted]
+    return f"{action.name}({', '.join(texts)})" if texts else action.name
 
 
 def _changes_cell(
