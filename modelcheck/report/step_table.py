@@ -67,7 +67,9 @@ def step_table(
     shown = _elided_rows(module, trace, loop, needed) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
     number_width = max(4, digits + (0 if loop is None else 2))
-    heads = _heads(module, trace, [row for row in shown if isinstance(row, int)])
+    numbers = [row for row in shown if isinstance(row, int)]
+    heads = _heads(module, trace, numbers)
+    actors = {number: who for number, (who, _) in zip(numbers, heads, strict=True)}
     heads = _wrap_heads(heads, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH)
     room = width - number_width - _TOTAL_GAP_WIDTH - _MIN_PROCESS_CHANGES_WIDTH
     heads = _with_lines(module, trace, shown, heads, room)
@@ -91,7 +93,8 @@ def step_table(
             if entry in projected:
                 changes = "\n".join(change_text(edit, changes_width) for edit in projected[entry])
             else:
-                changes = _changes_cell(labeler, before, trace.steps[entry], changes_width, paint)
+                step, who = trace.steps[entry], actors[entry]
+                changes = _changes_cell(labeler, before, step, who, changes_width, paint)
             row = (str(entry), *next(head), changes)
         number = _steps_of(entry)[0]
         if number >= first:
@@ -173,7 +176,8 @@ def _heads(module: Typed, trace: Trace, numbers: Sequence[int]) -> list[tuple[st
                 continue
             action, omitted = actions[step.action], attribution.actor_parameter(number)
             is_victim = module.processes and action.fault
-            if not (is_victim or (action.is_by_recipient and omitted == action.by)):
+            is_record = isinstance(action.acting_value(step.arguments), Record)  # It has no lane.
+            if not (is_victim or is_record or (action.is_by_recipient and omitted == action.by)):
                 heads[index] = actor.name if actor else "", _call_text(action, step, omitted)
     return heads
 
@@ -263,14 +267,19 @@ def _call_text(action: Action, step: Step, omitted: str | None) -> str:
 
 
 def _changes_cell(
-    labeler: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: terminal.Styler
+    labeler: ChoiceLabeler,
+    before: Step | None,
+    step: Step,
+    who: str,
+    width: int,
+    paint: terminal.Styler,
 ) -> str:
     module = labeler.module
     lines = _initial_state_fields(module, step, width) if before is None else []
     if not lines:
         chosen = labeler.label_choices(None if before is None else before.state, step)
         lines = [_wrap_hanging(line, width) for line in choice_lines(chosen)]
-    events = [_wrap_event(line, width) for line in event_lines(module, step)]
+    events = [_wrap_event(line, width) for line in event_lines(module, step, who)]
     lines += events
     if before is not None and before.state is not None and step.state is not None:
         actor = module.acting_instance(step.action, step.arguments)

@@ -90,6 +90,8 @@ class StepEvidence:
     overwritten: set[Entry] = field(default_factory=set[Entry])
     objects: set[Value] = field(default_factory=set[Value])
     """The fields among `changed` that hold one object."""
+    members: set[Value] = field(default_factory=set[Value])
+    """The elements of sorts that it adds to a plain set, which is a flag for each."""
     counters: set[Entry] = field(default_factory=set[Entry])
 
     @property
@@ -228,6 +230,8 @@ class ActorInference:
         )
         evidence.overwritten = {*map(_entry, (*changes.written, *removed))}
         evidence.changed = evidence.overwritten | {*map(_entry, added)}
+        plain = (x for x in changes.added if not x.place.path and x not in evidence.sent)
+        evidence.members = {x.value for x in plain if isinstance(x.value, Atom)}
         evidence.counters = {*map(_entry, changes.incremented)}
         places = (*changes.written, *removed, *added)
         evidence.objects = {x.field for x in places if x.path and isinstance(x.path[0], Selector)}
@@ -312,7 +316,10 @@ class ActorInference:
         entries = {Entry(table, slots[slot]) for slot, table in self._slot_tables if slot in slots}
         matching = {key for table, key in entries & step.changed}
         owners = step.keys(self.tables)
-        is_own = default in owners or (default in senders and self._takes_own(step, default))
+        flagged = _single((step.members & {*slots.values()}) - senders)
+        is_own = default in owners or (
+            default in senders and flagged is None and self._takes_own(step, default)
+        )
         return _first(
             default if is_own else None,
             _single(matching & owners),
@@ -321,6 +328,7 @@ class ActorInference:
             _single({key for table, key in entries if table in self.tables} - senders),
             self._object(step),
             _single(matching - senders),
+            flagged,
             _single(self.recipient(x.element, _single(senders)) for x in step.taken),
             self._by_convention(step),
         )
@@ -470,6 +478,16 @@ class ActorInference:
             keys[0] if is_inbox and _type(keys[0]) in self._sorts and keys[0] != sender else None,
         )
         return self.aliases.get(node, node)
+
+    def undelivered_recipient(self, element: Element, sender: Value) -> Value:
+        """Return the `recipient`, or else the only other node that a message names."""
+        named = {x for x in message_fields(element.value).values() if _type(x) in self._sorts}
+        is_known = any(
+            x.element.place.collection == element.place.collection for x in self._transfers
+        )
+        return _first(
+            self.recipient(element, sender), None if is_known else _single(named - {sender})
+        )
 
     def _link(self, element: Element) -> tuple[Value, Value] | None:
         """Return the sender and recipient by convention, for a place with two keys of one type."""

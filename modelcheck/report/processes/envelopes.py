@@ -94,7 +94,7 @@ def message_contents(
     type_name = message.type_name if isinstance(message, Record) else ""
     is_anonymous = not type_name or val.is_tuple(type_name) or val.is_dict_name(type_name)
     fields = message_fields(message)
-    defaults = styles.get(type_name, val.RecordStyle()).defaults
+    style = styles.get(type_name, val.RecordStyle())
     rest = {name: value for name, value in fields.items() if name not in addresses}
     for name, body in rest.items():
         is_envelope = is_anonymous or type_name in _ENVELOPES
@@ -109,10 +109,11 @@ def message_contents(
     if (name := _kind_field(rest)) is not None:
         tag = _word(rest.pop(name))
         kind = tag if is_anonymous or type_name.endswith(_ENVELOPES) else f"{kind} {tag}"
+    defaults = [*style.defaults, *((name, format_value(x)) for name, x in style.record_defaults)]
     shown = [(name, x) for name, x in rest.items() if (name, format_value(x)) not in defaults]
     # An atom or a record says what it is, but `Vote(1, True)` does not.
-    needs_names = len(shown) > 1 and any(isinstance(value, int | None) for _, value in shown)
-    if len(rest) == len(fields) and not needs_names:
+    needs_names = sum(isinstance(value, int | str | None) for _, value in shown) > 1
+    if len(rest) == len(fields) and (style.hidden or not needs_names):
         return Contents(kind, tuple(shown), format_value(message))
     text = f"{kind}({', '.join(_field_texts(shown))})" if shown or not kind else kind
     return Contents(kind, tuple(shown), text)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
 from modelcheck.ir.values import Atom, Value
+from modelcheck.report.processes.transfers import is_named_drop
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.threads import Thread, Threads
 from modelcheck.semantics.trace import Binding, Step, Trace, process_name
@@ -119,14 +120,17 @@ def build_lanes(
 def lane_hint(module: Module, trace: Trace, actors: Sequence[Atom | None]) -> str:
     """Return a line that says how to give a lane to the steps without one; "" if all have one.
 
-    A fault needs none.
+    A fault or a drop needs none.
     """
     steps = zip(trace.steps, actors, strict=True)
     names = [
         *dict.fromkeys(
             step.action
             for step, actor in steps
-            if step.action is not None and actor is None and not module.action(step.action).fault
+            if step.action is not None
+            and actor is None
+            and not module.action(step.action).fault
+            and not is_named_drop(step.action)
         )
     ]
     if not names or trace.depth <= 1:

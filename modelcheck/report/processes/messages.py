@@ -112,13 +112,14 @@ def _transfer_arrow(attribution: Attribution, transfer: Transfer) -> Arrow | Non
         sending.sender,
         is_receiver=sending.sender == sending.receiver,
     )
-    recipient = inference.recipient(element, sending.sender)
     number = transfer.ended
     if number is None or transfer.is_lost:
+        recipient = inference.undelivered_recipient(element, sending.sender)
         target = names.of_recipient(element, recipient)
         if target is None:
             return None
     else:
+        recipient = inference.recipient(element, sending.sender)
         receiver = inference.ends[number].receiver
         target = names.of_step(inference.evidence[number], receiver, is_receiver=True)
         if not _may_take(attribution, element, recipient, receiver):

@@ -53,15 +53,16 @@ def event_text(module: Module, event: Event, *, names_process: bool) -> str:
     return f"{event.history}: {text}" if len(module.histories) > 1 else text
 
 
-def event_lines(module: Module, step: Step) -> list[str]:
+def event_lines(module: Module, step: Step, who: str = "") -> list[str]:
     """Return a line for each event of a step, and then for each exception.
 
-    An event names its process, unless that is the actor.
+    An event names its process, unless that is the actor, or is called `who`.
     """
     action = None if step.action is None or not step.events else module.action(step.action)
     actor = None if action is None or action.actor else action.shown_actor(step.arguments)
+    known = {who} if actor is None else {who, process_name(actor)}
     events = (
-        event_text(module, event, names_process=actor is None or event.process != actor)
+        event_text(module, event, names_process=process_name(event.process) not in known)
         for event in step.events or ()
     )
     return [*events, *exception_lines(module, step)]

@@ -101,7 +101,7 @@ def report(spec: str, options: str, form: str = "mermaid") -> str:
 @pytest.mark.parametrize("options", ["", 'by="m.node"'])
 def test_a_message_arrives_in_the_lane_of_the_receiver_that_it_names(options: str) -> None:
     diagram = report(POST, options)
-    assert "p2-)p0: Msg(False, Node1) (sent in step 2)" in diagram
+    assert "p2-)p0: Msg(ack=False) (sent in step 2)" in diagram
     assert "Note over p0: 3" in diagram
     assert "lost" not in diagram
     assert "others" not in diagram

@@ -218,7 +218,7 @@ def test_text_shows_events_in_place_of_the_fields_of_the_history(script: Outcome
     text = " ".join(to_check_result(script).report().split())
     assert f"events.py:{PROMISE_LINE} " in text
     assert f"because {SENTENCE} model" in text
-    assert "process 1 delivers Message([1]) process 1 broadcasts Message([1, 1]) turn:" in text
+    assert "process 1 advance delivers Message([1]) broadcasts Message([1, 1]) turn:" in text
     assert not re.search(r"history\.\w+\S*: [-+F]|guarantees/\w+\.py", text)
 
 
@@ -297,7 +297,7 @@ def test_the_events_of_init_and_of_each_history_are_distinguished(vote: Outcome)
 @pytest.mark.thorough
 def test_a_step_that_raises_shows_the_event_that_caused_it(path: Path) -> None:
     text = " ".join(to_check_result(outcome_of(path, "Repeats")).report().split())
-    assert "2 advance process 0 broadcasts Message([1]) error:" in text
+    assert "2 process 0 advance broadcasts Message([1]) error:" in text
 
 
 @pytest.fixture(scope="module")

@@ -99,8 +99,8 @@ def test_an_object_is_called_by_its_place_unless_another_equals_it() -> None:
 def test_an_arrow_has_the_payload_and_its_step_has_the_fields(source: str) -> None:
     assert "p0-)p1: Append(term=1, catchup=True) (sent in step 1)" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry</text>" in page
-    assert ">(…term=1, catchup=True)</span>" in page
+    assert ">AppendEntry term=1" in page
+    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
 
 
 def test_json_has_every_field() -> None:
@@ -152,7 +152,7 @@ class Broker(Spec):
 def test_a_request_that_only_updates_an_object_has_an_arrow_and_shows_the_update() -> None:
     page = report(BROKER, "html")
     assert ">Join(2)</text>" in page
-    assert "group…generation: 1 -&gt; 2" in page
+    assert "].generation: 1 -&gt; 2" in page
 
 
 def test_a_drop_that_an_object_counts_is_no_receipt() -> None:
@@ -169,18 +169,21 @@ def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
     source = SPEC.replace("    body: Append", "    body: Append\n    seq: int = 4")
     assert "p0-)p1: Append(term=1, catchup=True), seq=4 (" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry</text>" in page
-    assert ">(…term=1, catchup=True)</span>" in page
+    assert ">AppendEntry term=1" in page
+    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
 
 
 @pytest.mark.thorough
 def test_a_long_label_keeps_a_final_flag_that_is_set() -> None:
-    assert ">(…catchup=True, term=1, " in report(SPEC.replace("Append(1,", "Append(1, 5,"), "html")
+    source = SPEC.replace("Append(1,", "Append(1, 5, (1, 2, 3),")
+    assert ">(…catchup=True, term=1, " in report(source, "html")
 
 
 @pytest.mark.thorough
 def test_receipts_that_differ_only_at_the_end_have_different_labels() -> None:
-    source = SPEC.replace("Append(1, catchup=True,", "Append(1, 5, (1, self.nodes[s].term),")
+    source = SPEC.replace(
+        "Append(1, catchup=True,", "Append(1, 5, (*range(7), self.nodes[s].term),"
+    )
     source = source.replace("all(node.term == 0", "any(node.term == 0")
     source = source.replace("        body = ", "        require(not self.network)\n        body = ")
     first, second = re.findall(r">\(…[^<]*", report(source, "html"))

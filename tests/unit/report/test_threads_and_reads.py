@@ -9,11 +9,13 @@ import pytest
 
 from modelcheck.commands.check.command import check
 from modelcheck.explorer.stepper import load_stepper
+from modelcheck.ir.values import Record, Value, make_tuple_value
 from modelcheck.report.html.sequence_diagram import layout_diagram, step_read_label
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import StepView, TraceView
 from modelcheck.report.processes.data_flow import Read
+from modelcheck.report.processes.envelopes import message_contents, short_labels
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.processes.step_facts import StepAnalyser
@@ -273,25 +275,35 @@ def test_crossing_arrows_have_labels_that_do_not_overlap() -> None:
 
 
 def test_a_crowded_multicast_has_one_label() -> None:
-    messages = [Message(f"Announcement(Node1, {n})", 0, n, 1, 2) for n in (1, 2)]
+    messages = [Message(f"Announcement({n})", 0, n, 1, 2, label="Announcement") for n in (1, 2)]
     labels = layout_diagram(diagram_of(messages, [0, 1], count=8)).arrow_labels
     assert [each.is_shown for each in labels.values()] == [True, False]
 
 
 def test_arrows_that_coincide_share_a_label() -> None:
-    messages = [Message(f"Announcement(Node1, {n})", 0, 1, 1, 2) for n in range(3)]
+    messages = [Message(f"Announcement({n})", 0, 1, 1, 2, label="Announcement") for n in range(3)]
     labels = layout_diagram(diagram_of(messages, [0, 1])).arrow_labels
     assert [each.text for each in labels.values()] == ["Announcement +2"]
 
 
+def record(type_name: str, **fields: Value) -> Record:
+    return Record(type_name, tuple(fields), tuple(fields.values()))
+
+
 @pytest.mark.parametrize(
-    ("what", "label"),
+    ("messages", "labels"),
     [
-        ("Ack(1)", "Ack(1)"),
-        ("Proposal(Message1, Priority(1, Receiver1))", "Proposal"),
-        ('("prepare", 1, "a long value")', '("prepare", 1, "a l…'),
+        ([record("Ack", number=1)], ["Ack(1)"]),
+        ([record("Vote", term=1, granted=True)], ["Vote(term=1, granted=True)"]),
+        ([record("Message", kind="ping", src=0, dst=1)], ["ping"]),
+        ([make_tuple_value(("prepare", 1))], ["prepare(1)"]),
+        (
+            [record("AppendEntries", term=1, previous=0, commit=n) for n in (0, 1)],
+            ["AppendEntries commit=0 term=1", "AppendEntries commit=1 term=1"],
+        ),
     ],
 )
-def test_an_arrow_shows_a_short_message_whole_and_names_a_long_one(what: str, label: str) -> None:
-    (arrow,) = layout_diagram(diagram_of([Message(what, 0, 1, 1, 2)], [0, 1])).arrows
-    assert arrow.name == label
+def test_an_arrow_has_the_kind_and_first_the_values_that_differ(
+    messages: list[Record], labels: list[str]
+) -> None:
+    assert short_labels([message_contents(x, ("src", "dst"), {}) for x in messages]) == labels
