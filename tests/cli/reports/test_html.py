@@ -187,13 +187,14 @@ def test_a_step_adds_little_to_the_page() -> None:
 def test_the_page_labels_its_arrows_and_explains_its_bars(browser_tab: Page) -> None:
     html_report(f"check {SPECS / 'leases.py'}::WithoutFencing")
     browser_tab.goto(Path("run.html").absolute().as_uri())
-    assert browser_tab.locator(".lines .label:visible").all_text_contents() == ["Write"] * 2
+    assert browser_tab.locator(".lines .label:visible").all_text_contents() == [
+        "Write(token=1)",
+        "Write(token=2)",
+    ]
     assert "the claim is violated" in browser_tab.inner_text(".run .legend")
     legend = browser_tab.locator(".side .legend span").all_inner_texts()
     assert legend == ["one mark per step:", "holds", "violated", "no value", "this step"]
-    assert "Write(Client1, 1) received from Client1, sent in step 2" in browser_tab.inner_text(
-        ".side"
-    )
+    assert "Write(token=1) received from Client1, sent in step 2" in browser_tab.inner_text(".side")
     browser_tab.click('li[data-step="2"]')
     assert "read hour = 0" in browser_tab.inner_text("li.on")
     assert "hour = 0 overwritten in step 3" in browser_tab.inner_text(".side")

@@ -92,7 +92,7 @@ def test_a_saved_trace_with_string_parameters_replays(
 
 def test_a_page_gives_no_column_to_a_string_that_is_never_a_key(spec: str) -> None:
     module = prepare_single_spec(spec, ()).loaded.module
-    paths = cell_paths(module, [(MapValue([("b", "b")]), "b", ())], (), Threads(module))
+    paths = cell_paths(module, [(MapValue([("b", "b")]), "b", ())], (), Threads(module), {})
     assert [each.place.column for each in paths] == ["", "", ""]
 
 
