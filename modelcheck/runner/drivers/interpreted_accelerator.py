@@ -24,14 +24,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import reduce
 from operator import attrgetter
 from typing import Final, NoReturn
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.engines.native.abi.bailouts import NeedsPythonEngine, Unsupported
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.state_proxies import stored_value
+from modelcheck.engines.python.state_proxies import component_at, stored_value
 from modelcheck.engines.python.value_conversion import to_declared_value, to_object
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
@@ -39,6 +38,7 @@ from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled, oneof
+from modelcheck.lang.components import Wiring
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.runner.spec_loading import build_program
@@ -112,7 +112,11 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
     module = accelerator.module
 
     def method(instance: PyObject, *arguments: PyObject) -> object:
-        fields = {} if function is module.init else _current_fields(instance, module)
+        if function is module.init:
+            _add_missing_components(instance, accelerator.components)
+            fields = {}
+        else:
+            fields = _current_fields(instance, module)
         # While the engine evaluates a claim about a step, `previous` is an instance over the state
         # before that step. At other times it is `None`, or there is no current run.
         previous = getattr(current_run.get(), "previous", None)
@@ -134,12 +138,22 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
         # same object is unchanged. The fields of a component have dotted names.
         for field in module.fields:
             if field.name not in fields or end.fields[field.name] is not fields[field.name]:
-                *path, attribute = field.name.split(".")
+                path, _, attribute = field.name.rpartition(".")
                 value = to_object(end.fields[field.name], field.type, accelerator.classes)
-                setattr(reduce(getattr, path, instance), attribute, value)
+                setattr(component_at(instance, path), attribute, value)
         return completion.value if isinstance(completion, evaluation.Returned) else None
 
     return method
+
+
+def _add_missing_components(instance: PyObject, components: Sequence[Wiring]) -> None:
+    """Add an empty object for each component without a default, to hold the fields of `@init`.
+
+    The IR has only the assignments of their constructors.  Requires: outer components come first.
+    """
+    for component in components:
+        owner, _, name = component.path.rpartition(".")
+        vars(component_at(instance, owner)).setdefault(name, object.__new__(component.cls))
 
 
 def _current_fields(proxy: PyObject, module: Module) -> dict[str, Value]:

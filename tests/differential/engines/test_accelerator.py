@@ -119,6 +119,32 @@ def _with_constant(value: str, fields: str = "pass", extra: str = "", *, before:
     return _spec(fields, _SINGLETON[1], _LAST, f"{extra};;{claim}", before=before)
 
 
+def _with_history(start: str, events: str) -> str:
+    """Return a spec that depends on the order of a dict, and whose `@init` makes a history."""
+    return _spec(
+        f"{_DICT[0]};;history: BroadcastHistory[Node, int]",
+        _DICT[1],
+        f"{_NEWEST};;{events}",
+        f"@init;;def start(self):;;    self.history = BroadcastHistory(Node, {start})",
+        before="from modelcheck.guarantees import BroadcastHistory",
+    )
+
+
+def _with_nested_boxes(size: str) -> str:
+    """Return a spec whose `@init` makes a component that makes another."""
+    crate = (
+        "class Crate(Component):;;    def __init__(self, size: int):;;        self.box = Box(size)"
+    )
+    start = f"self.crate = Crate({size});;    self.x = oneof([0, 1])"
+    return _with_constant(
+        "self.crate.box.size",
+        "crate: Crate",
+        f"@init;;def start(self):;;    {start}",
+        before=f"{_BOX};;{crate}",
+    )
+
+
+_SEND_ONCE = "require(self.x == 2 and len(self.d) == 1);;self.d[0] = 0;;n = oneof(Node)"
 _QUICK = {
     "a set in which the order never matters": (_spec(*_SINGLETON, _LAST), "native"),
     "a set in which it does": (_spec(*_SET, _LAST), "MC405"),
@@ -345,6 +371,30 @@ _THOROUGH = {
         )
         for argument in ("-PICKER", "PICKER[0]")
     },
+    "a history that is made in init": (
+        _with_history(
+            "promises=('no_creation',)",
+            f"{_SEND_ONCE};;self.history.broadcast(n, 1);;self.history.deliver(n, 1)",
+        ),
+        "native",
+    ),
+    "a violated history that is made in init, with a callback": (
+        _with_history(
+            "promises=('validity', 'no_creation'), is_correct=lambda n: self.x < 3",
+            f"{_SEND_ONCE};;self.history.deliver(n, 1)",
+        ),
+        "native",
+    ),
+    "nested components that are made in init": (_with_nested_boxes("1"), "native"),
+    "a violation in nested components that are made in init": (_with_nested_boxes("2"), "native"),
+    "a nested component whose argument takes the order of a dict": (
+        _with_nested_boxes("first({2: 0, 1: 0})"),
+        "python",
+    ),
+    "a nested component whose argument takes the order of a set": (
+        _with_nested_boxes("9 - [*{8, 1}][0]"),
+        "MC405",
+    ),
     "a component's argument that takes no order": (
         _with_constant("self.box.size", "box: Box = Box(len(range(3)) - 2)", before=_BOX),
         "native",
