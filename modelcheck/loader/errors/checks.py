@@ -129,6 +129,11 @@ class SymmetricElement(NotCompilable):
     element: str
     sort: str
 
+    @property
+    def advice(self) -> str:
+        """The help; symmetry reduction leaves out the elements that a named constant holds."""
+        return "assign the whole value to a module-level constant, and pass that constant here"
+
 
 class DefaultInsertion(NotCompilable):
     """A `defaultdict` is read where the compiler cannot place the insertion."""

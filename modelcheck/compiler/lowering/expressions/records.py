@@ -16,10 +16,10 @@ from modelcheck.compiler.lowering.core.scope import FunctionKind, Scope
 from modelcheck.compiler.lowering.core.type_errors import format_type, missing_annotation_error
 from modelcheck.compiler.lowering.core.unions import narrow_checked, split_union
 from modelcheck.compiler.lowering.resolution import type_analysis
-from modelcheck.compiler.lowering.resolution.constants import to_ir_constant
+from modelcheck.compiler.lowering.resolution.constants import lower_unnamed_constant, to_ir_constant
 from modelcheck.compiler.lowering.resolution.source_lookup import find_default_factory
 from modelcheck.compiler.release_history import Fallback
-from modelcheck.ir.expr import Attribute, Expr, Literal, MakeRecord
+from modelcheck.ir.expr import Attribute, Constant, Expr, MakeRecord
 from modelcheck.ir.type_relations import (
     erase_bounds,
     is_assignable,
@@ -114,7 +114,9 @@ def lower_given_fields(
         if default is None:
             problem = f"`{type_.name}` is missing the argument `{name}`"
             raise _arguments_error(problem, type_, span, is_mistake=name not in defaults)
-        values[name] = Literal(*default, span=span)
+        values[name] = lower_unnamed_constant(defaults[name], default, scope.context, span)
+        if isinstance(values[name], Constant):
+            scope.context.releases.note_newly_compiled()
         scope.context.inference.observe_constant_field(values[name].type, field_type)
         if type_analysis.is_inferred_field(cls, name, scope.context):
             _fit_inferred_field(cls, name, values[name], field_type, scope)

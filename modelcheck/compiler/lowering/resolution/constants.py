@@ -19,6 +19,7 @@ from modelcheck.compiler.lowering.resolution.record_classes import (
 )
 from modelcheck.compiler.release_history import Fallback
 from modelcheck.ir import types as ty
+from modelcheck.ir.expr import Constant, Literal
 from modelcheck.ir.module import NamedConstant
 from modelcheck.ir.type_relations import is_assignable, item_types, union_members
 from modelcheck.ir.types import Type
@@ -82,6 +83,22 @@ def to_ir_constant(
             return _map_constant(cast("Mapping[object, object]", obj), context, span, declared)
         case _:
             return None
+
+
+def lower_unnamed_constant(
+    obj: object, constant: tuple[Value, Type], context: LoweringContext, span: Span
+) -> Constant | Literal:
+    """Lower `obj`, converted to `constant`, which a default or a `partial` passes without a name.
+
+    An element of a symmetric sort compiles only as a named constant, so it gets the name of a
+    global that holds it, if there is one.
+    """
+    if isinstance(obj, Symmetric):
+        for module in context.loaded.local_modules():
+            for name, value in module.namespace.items():
+                if value is obj:
+                    return Constant(name, *constant, given_in=module.source.path, span=span)
+    return Literal(*constant, span=span)
 
 
 def _declared_part(declared: Type | None, kind: type[Type], part: str) -> Type | None:

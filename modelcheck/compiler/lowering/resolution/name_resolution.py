@@ -26,7 +26,7 @@ from modelcheck.compiler.lowering.resolution.record_classes import (
 from modelcheck.compiler.lowering.resolution.source_lookup import BOUND_CLASS
 from modelcheck.compiler.lowering.resolution.type_analysis import analyse_annotation
 from modelcheck.compiler.release_history import Fallback
-from modelcheck.ir.expr import Constant, Domain, Expr, Literal, Local, Range
+from modelcheck.ir.expr import Constant, Domain, Expr, Local, Range
 from modelcheck.ir.type_relations import make_optional, union_members
 from modelcheck.ir.types import INT, NONE, EnumType, IterableType, SortType, Type
 from modelcheck.lang import Map, Ordered, Symmetric
@@ -140,13 +140,7 @@ def lower_component_argument(node: ast.expr, name: str, instance: Instance, scop
     source_name = instance.constant_names.get(name)
     if source_name:
         return Constant(source_name, *constant, given_in=instance.constant_files[name], span=span)
-    # A default or a `partial` passes no name, but a symmetric element must be a named constant.
-    if isinstance(obj, Symmetric):
-        for module in scope.context.loaded.local_modules():
-            for global_name, value in module.namespace.items():
-                if value is obj:
-                    return Constant(global_name, *constant, given_in=module.source.path, span=span)
-    return Literal(*constant, span=span)
+    return constants.lower_unnamed_constant(obj, constant, scope.context, span)
 
 
 def lower_global(

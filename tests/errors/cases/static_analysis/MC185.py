@@ -1,22 +1,19 @@
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from modelcheck.lang import Spec, Symmetric, action, init, one
+from modelcheck.lang import Spec, Symmetric, action, init
 
 
 class Process(Symmetric, size=2):
     """Processes."""
 
 
-CHAIR: Final = one(Process)
-
-
 class Vote(NamedTuple):
     """One process's vote for another."""
 
     voter: Process
-    choice: Process = CHAIR
+    choice: Process = next(iter(Process))
 
 
 class Election(Spec):
