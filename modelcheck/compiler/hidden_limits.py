@@ -21,12 +21,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
-from modelcheck.compiler.loaded_spec import Draft, Limited
+from modelcheck.compiler.loaded_spec import Draft, Failure, Limited
 from modelcheck.compiler.lowering.core.context import Instance, LoweringContext
 from modelcheck.compiler.lowering.reported_diagnostics import at_users_lines
 from modelcheck.compiler.release_history import Fallback
 from modelcheck.compiler.value_semantics import check_module
-from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset
+from modelcheck.loader.errors.checks import FieldReadBeforeSet, FieldsUnset, OrderDependentList
+from modelcheck.loader.errors.expressions import StringValue
+from modelcheck.loader.errors.typing import RecursiveRecord
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 
@@ -69,6 +71,9 @@ def _limits_from_recovery(
     cls, inference = original.spec_class, original.inference
     options = replace(original.options, is_refined=True, field_types={})
     known_lines = {(limit.span.path, limit.span.line) for limit in original.diagnostics}
+    # Only recovery gives such a record a type, so nothing else has seen the code that uses it.
+    has_recursive_record = any(isinstance(limit, RecursiveRecord) for limit in original.diagnostics)
+    other_kinds = (StringValue, OrderDependentList) if has_recursive_record else ()
 
     def is_new_limit(limit: Diagnostic) -> bool:
         return not limit.rejects and (limit.span.path, limit.span.line) not in known_lines
@@ -82,8 +87,12 @@ def _limits_from_recovery(
             context = LoweringContext(
                 original.loaded, cls, Instance(cls), visitors, options, inference, original.releases
             )
+            failure = None
             with suppress(SpecError):  # It fails again, as expected.
-                rerun(context)
+                failure = rerun(context)
             if inference.finish_round():
-                return list(filter(is_new_limit, recovery.find_limits(context)))
+                limits = recovery.find_limits(context, other_kinds)
+                if has_recursive_record and isinstance(failure, Failure) and failure.draft:
+                    limits += _limits_from_checks(failure.draft)
+                return list(filter(is_new_limit, limits))
     return []

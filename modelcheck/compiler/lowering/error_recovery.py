@@ -118,8 +118,13 @@ class ErrorRecovery:
                     for helper in _possible_callees(call, scope)
                 }
 
-    def find_limits(self, context: LoweringContext) -> list[Diagnostic]:
-        """Lower the callees that the round has not reached, and return the reliable limits."""
+    def find_limits(
+        self, context: LoweringContext, other_kinds: tuple[type[Diagnostic], ...]
+    ) -> list[Diagnostic]:
+        """Lower the callees that the round has not reached, and return the reliable limits.
+
+        Those are the limits of constructs, and of the `other_kinds`.
+        """
         seen = context.lowered_helpers()
         while self._skipped_calls:  # A failed statement in a callee adds more.
             function, skipped = self._skipped_calls.popitem()
@@ -130,7 +135,7 @@ class ErrorRecovery:
         return [
             limit
             for limit in context.diagnostics
-            if isinstance(limit, _CONSTRUCT_LIMITS)
+            if isinstance(limit, _CONSTRUCT_LIMITS + other_kinds)
             and not limit.span.path.startswith(BUNDLED_COMPONENTS)
             and (limit.span.path, limit.span.line) not in self._doubtful_lines
         ]

@@ -107,6 +107,10 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
             continue
         statements += lowered
         is_reachable = falls_through
+        if not is_reachable and _may_have_lost_exit(node, scope):
+            if not scope.context.visitors.recover:
+                break  # An error in the rest must not reject a spec that earlier releases accepted.
+            is_reachable = True
         if (
             not is_reachable
             and scope.context.omitted_handlers
@@ -117,6 +121,12 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:
             break  # with other constructor arguments, the rest is reachable
     return tuple(statements), is_reachable
+
+
+def _may_have_lost_exit(node: ast.stmt, scope: Scope) -> bool:
+    """Return whether `node` is a `while` whose test may have been dropped, after an error in it."""
+    has_test = isinstance(node, ast.While) and not isinstance(node.test, ast.Constant)
+    return has_test and bool(scope.context.diagnostics)
 
 
 @contextmanager

@@ -423,6 +423,18 @@ class RecursiveType(NotCompilable):
     type: str
 
 
+class RecursiveRecord(RecursiveType):
+    """The annotation of a record's field leads back to the record."""
+
+    @property
+    def advice(self) -> str:
+        """The help; a tuple has a copy of each record, so it cannot share a mutable one."""
+        return (
+            f"store a key that identifies the `{self.type}`, and look that up in a dict; or, if it "
+            "never changes, store each chain as a tuple of records that lack this field"
+        )
+
+
 class UnsettledField(RecursiveType):
     """The inferred type of a field grows in every round of inference."""
 

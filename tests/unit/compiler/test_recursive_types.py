@@ -4,6 +4,7 @@ from itertools import permutations
 
 import pytest
 
+import modelcheck
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.loader.spec_file import load_spec_file
 
@@ -103,3 +104,74 @@ def test_a_special_method_is_not_to_be_renamed_to_a_keyword(write):
     classes = plain_class("N", "a") + "    def __del__(self): pass"
     (reason,) = load(write, classes, "self.n = N(1)").reasons
     assert "rename that to `del_`" in reason.help
+
+
+BLOCKS = """
+from __future__ import annotations
+from dataclasses import dataclass
+from modelcheck import Spec, action, final, oneof, require
+
+@dataclass(frozen=True)
+class Block:
+    round: int
+    {parent}
+
+class S(Spec):
+    blocks: {blocks}
+    last: int = 0
+
+    @action
+    def propose(self) -> None:
+        require(len(self.blocks) < 4)
+        {propose}
+
+    @final
+    def done(self) -> bool:
+        return len(self.blocks) == 4
+"""
+RECURSIVE = {
+    "parent": "parent: Block | None",
+    "blocks": "set[Block] = {Block(0, None)}",
+    "propose": "self.blocks.add(Block(len(self.blocks), oneof(self.blocks)))",
+}
+TO_ROOT = "while tip.parent is not None: tip = tip.parent\n        "
+REWRITES = {
+    "key": {
+        "parent": "parent: int | None",
+        "blocks": "dict[int, Block] = {0: Block(0, None)}",
+        "propose": "n = len(self.blocks); self.blocks[n] = Block(n, oneof(self.blocks.keys()))",
+    },
+    "tuple": {
+        "parent": "",
+        "blocks": "set[tuple[Block, ...]] = {(Block(0),)}",
+        "propose": "self.blocks.add((*oneof(self.blocks), Block(len(self.blocks))))",
+    },
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rewrite", REWRITES)
+def test_the_rewrites_for_a_recursive_record_compile_and_keep_its_states(write, rewrite):
+    original = modelcheck.check(write("original.py", BLOCKS.format(**RECURSIVE)))
+    (reason,) = original.not_compiled
+    assert rewrite in reason.help
+    path = write("rewritten.py", BLOCKS.format(**REWRITES[rewrite]))
+    rewritten = modelcheck.check(path, engine="native")
+    assert original.figures.distinct == rewritten.figures.distinct == 1 + 1 + 2 + 6
+
+
+@pytest.mark.parametrize(
+    ("use", "codes"),
+    [
+        ("for block in self.blocks: self.last = block.round", ["MC187"]),
+        ("self.last = len(hex(tip.round))", ["MC134"]),
+        ("tip = max(self.blocks, key=lambda block: block.round)", ["MC186"]),
+        (f"{TO_ROOT}self.last = tip.round", []),
+        (f"{TO_ROOT}self.last = int(0.7**self.last)", ["MC135"]),
+    ],
+)
+def test_a_recursive_record_hides_no_limit_in_the_code_that_uses_it(write, use, codes):
+    propose = f"tip = oneof(self.blocks)\n        {use}"
+    path = write("spec.py", BLOCKS.format(**RECURSIVE | {"propose": propose}))
+    reasons = select_tier(load_spec_file(path, {}), "S").reasons
+    assert [reason.code for reason in reasons] == ["MC225", *codes]

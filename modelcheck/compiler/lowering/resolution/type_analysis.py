@@ -468,7 +468,7 @@ class _TypeAnalyser:
         """Mark a record as in progress.  Raises: `LoweringError` if it contains itself."""
         outer = self.context.records_in_progress
         if cls in outer:
-            raise LoweringError(typing_errors.RecursiveType(cls.__name__, span=self.span))
+            raise LoweringError(typing_errors.RecursiveRecord(cls.__name__, span=self.span))
         self.context.records_in_progress = (*outer, cls)
         try:
             yield
