@@ -18,6 +18,7 @@ from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_deadline
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitCheck, LimitExceeded, run_with_watchdog
+from modelcheck.semantics.results.slowdown import Slowdown
 from modelcheck.semantics.results.verdict import Advice, Limits, PropertyResult, Reason, Sharding
 from modelcheck.source.frozen import frozen
 
@@ -70,6 +71,8 @@ class Progress:
     """A sharded search: the time since this run's last checkpoint."""
     violations: tuple[PropertyResult, ...] = ()
     """The liveness claims that have just been found violated, while the search goes on."""
+    slow_modes: tuple[Slowdown, ...] = ()
+    """The Python tier: what has slowed the search so far.  The result lists it again."""
 
 
 @frozen(kw_only=True)

@@ -20,6 +20,7 @@ from modelcheck.report.notes import (
     python_tier_note,
     result_notes,
     resume_note,
+    slow_mode_note,
     symmetry_help,
 )
 from modelcheck.report.progress import ProgressLine
@@ -73,6 +74,8 @@ class Reporter:
     _printed_warnings: set[Diagnostic] = field(default_factory=set[Diagnostic])
     _explained: dict[Diagnostic, str] = field(default_factory=dict[Diagnostic, str])
     """The reasons for using the Python engine that have been shown, each with its spec."""
+    _tier_start: PythonTierStart | None = None
+    """The announcement of the latest search on the Python tier."""
 
     def __post_init__(self) -> None:
         self.writer.render_options = replace(self.writer.render_options, is_titled=self.titled)
@@ -81,12 +84,14 @@ class Reporter:
     def show_search_progress(self, progress: Progress) -> None:
         """Update the progress line of an explicit-state search."""
         if isinstance(progress, PythonTierStart):
+            self._tier_start = progress
             self._print_blockers(progress.spec, progress.tier_note)
             return
         if isinstance(progress, StageProgress):
             self.show_stage_progress(progress)
             return
         self.print_note_once(progress.note)
+        self._print_slow_modes(progress)
         if progress.sharding is not None:
             self.print_note_once(resume_note(progress.sharding))
             show_sharded_progress(self._progress, progress, progress.sharding)
@@ -100,6 +105,13 @@ class Reporter:
             depth=progress.depth,
             seconds=progress.seconds,
         )
+
+    def _print_slow_modes(self, progress: Progress) -> None:
+        """Print these notes exactly as `_report_outcome` would, so that it does not repeat them."""
+        start = self._tier_start
+        if start is not None and not start.tier_note.libraries:
+            for slowdown in progress.slow_modes:
+                self.print_note_once(self._wrap_note(slow_mode_note(start.spec, slowdown)))
 
     def clear_progress(self) -> None:
         """Erase the progress line."""

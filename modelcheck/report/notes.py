@@ -232,6 +232,11 @@ def slowdown_notes(outcome: Outcome) -> list[str]:
     ]
 
 
+def slow_mode_note(spec_name: str, slowdown: Slowdown) -> str:
+    """Return the line that `slowdown_notes` has for a slow mode, before there is a result."""
+    return f"{spec_name}: {_PHRASES[Effect.SLOW_MODE]}: {_cause_text(slowdown.cause)}"
+
+
 def slow_path_steps(result: Result) -> int:
     """Return how many of the generated steps took the slow path."""
     # A limit can end the search before the steps of a slow expansion are all generated.

@@ -274,7 +274,7 @@ def _select_engine_and_search(
             require_engine(spec, engine_options)
             announce_python_tier(spec, observer, is_exhaustive=True)
             return _search_in_python(
-                spec, lambda: replace(own, limits=remaining().limits), observer
+                spec, lambda: replace(own, limits=remaining().limits), engine_options, observer
             )
 
         return search_accelerated(spec, accelerator, remaining(), engine_options, observer, on_tier)
@@ -285,7 +285,8 @@ def _select_engine_and_search(
         return _not_sharded(spec, options, observer)
     announce_python_tier(spec, observer, obstacles, is_exhaustive=True)
     if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
-        return replace(_search_in_python(spec, remaining, observer), obstacles=obstacles)
+        result = _search_in_python(spec, remaining, engine_options, observer)
+        return replace(result, obstacles=obstacles)
     unavailable = native_unavailable_reason()
     outcome = unavailable or _try_native_engine(spec, remaining, engine_options, observer)
     if isinstance(outcome, Result):
@@ -293,7 +294,7 @@ def _select_engine_and_search(
     cause = fallback_cause(outcome, spec, engine_options)
     if engine_options.is_sharded:
         return _in_python(_not_sharded(spec, options, observer), cause)
-    result = _search_in_python(spec, remaining, observer)
+    result = _search_in_python(spec, remaining, engine_options, observer)
     return _in_python(result, cause, loses_symmetry=_uses_symmetry(spec, engine_options))
 
 
@@ -380,10 +381,17 @@ def _in_python(result: Result, cause: Cause, *, loses_symmetry: bool = False) ->
 
 
 def _search_in_python(
-    spec: PreparedSpec, remaining: Callable[[], Options], observer: ProgressObserver | None
+    spec: PreparedSpec,
+    remaining: Callable[[], Options],
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None,
 ) -> Result:
     from modelcheck.runner.drivers.python import explore  # slow to load
 
+    workers = engine_options.workers
+    if observer is not None and workers is not None and workers > 1:
+        note = f"using 1 of {workers} workers, because the Python engine runs on one core"
+        observer(Progress(0, 0, 0, 0, 0.0, note))
     return explore(spec.program, remaining(), observer)
 
 
@@ -405,5 +413,5 @@ def _try_native_engine(
         if unsupported.reason == INVALID_INITIAL_STATE:
             # Both engines compute initial states in Python; let the Python engine report the error.
             cause = replace(_located_cause(unsupported, spec), is_error=True)
-            return _in_python(_search_in_python(spec, remaining, observer), cause)
+            return _in_python(_search_in_python(spec, remaining, engine_options, observer), cause)
         return unsupported

@@ -19,9 +19,9 @@ from enum import Enum
 class SlowMode(Enum):
     """Each value is a pair of texts for the user: the reason, and a fix.
 
-    They become a `Cause` (`semantics/results/slowdown.py`), in which "this" is the blamed code. The
-    pairs must all differ, or `Enum` would make one mode an alias of another.  A new mode switches
-    nothing off until the tier tests for it.
+    They become a `Cause` (`semantics/results/slowdown.py`), in which "this" is the blamed code, and
+    the tier fills in the names in braces.  The pairs must all differ, or `Enum` would make one mode
+    an alias of another.  A new mode switches nothing off until the tier tests for it.
     """
 
     REFLECTION = "this may use all fields at once, so no step is memoised", "do without it"
@@ -39,7 +39,10 @@ class SlowMode(Enum):
     PACKAGE = "this package is not analysed, so each step copies its records", "do without it"
 
     # Steps run again: with the sharing, or with sets or dicts in reverse (`tier/steps.py`).
-    SHARING = "this step leaves a mutable object in two places", "keep its key, or freeze its class"
+    SHARING = (
+        "`{step}` leaves a mutable `{cls}` in two places",
+        "keep its key, or use an immutable type, such as a `@dataclass(frozen=True)`",
+    )
     MIRRORS = "a dict takes the order of a set, so later steps run twice", "loop over `sorted(...)`"
     TIES = "a dict gets values that are equal but distinct, so steps run twice", "use a list"
 

@@ -278,8 +278,26 @@ def test_the_api_returns_the_verdict_and_the_note() -> None:
 @pytest.mark.thorough
 def test_the_note_on_a_slow_mode_is_wrapped(monkeypatch: pytest.MonkeyPatch, mc: Mc) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    monkeypatch.setattr("modelcheck.runner.drivers.python._MIN_SLOW_STATES", 1)
+    monkeypatch.setattr("modelcheck.engines.python.tier.system._MIN_SLOW_STATES", 1)
     Path("bank.py").write_text(SPEC.replace('"""Send a request."""', "vars(self)"), "utf-8")
     err = mc("check bank.py::Bank").err
     (line,) = (line for line in err.splitlines() if "is slowed" in line)
     assert len(line) <= 80
+
+
+@pytest.mark.thorough
+def test_a_slow_mode_is_noted_once_and_before_the_search_ends(
+    monkeypatch: pytest.MonkeyPatch, mc: Mc
+) -> None:
+    monkeypatch.setattr("modelcheck.engines.python.tier.system._MIN_SLOW_STATES", 1)
+    monkeypatch.setattr("modelcheck.limits._PROGRESS_INTERVAL_S", 0)
+    Path("bank.py").write_text(SPEC.replace('"""Send a request."""', "vars(self)"), "utf-8")
+    assert mc("check bank.py::Bank").err.count("Bank: the search is slowed") == 1
+    monkeypatch.setattr("modelcheck.cli.result_printer.result_notes", lambda _outcome: [])
+    assert "Bank: the search is slowed" in mc("check bank.py::Bank").err
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("flags", "notes"), [("--workers 8", 1), ("--workers 1", 0), ("", 0)])
+def test_a_note_says_that_the_python_engine_ignores_workers(flags: str, notes: int, mc: Mc) -> None:
+    assert mc(f"check bank.py::Bank {flags}").err.count("workers, because the Python") == notes

@@ -313,7 +313,7 @@ def test_a_plain_module_causes_no_slow_mode(load: Load) -> None:
     record += " def copy(self): return dataclasses.replace(self)"
     program = load("import http", "self.sent = self.heard = (1, self.received)", imports=record)
     assert violations(program) == {}
-    assert program.runtime.slowdowns() == ()
+    assert program.runtime.slowdowns(states=10_000) == ()
 
 
 STAMPS: Final = "import time\nAT = {'set': 5, 'unset': None}\ndef at(key): return AT[key]"

@@ -53,7 +53,6 @@ from modelcheck.semantics.trace import State
 
 _EARLY_CHECK_STEPS: Final = 1 << 14
 """A search of fewer steps ends too soon to gain from checking liveness early."""
-_MIN_SLOW_STATES: Final = 1000
 
 
 def explore(
@@ -77,8 +76,8 @@ def explore(
     except limits.STOP_EXCEPTIONS as error:
         return empty_result(program, options, limits.stop_reason(error))
     result = conclude(search.check_all_claims(), deadline)
-    if program.runtime is not None and result.statistics.distinct >= _MIN_SLOW_STATES:
-        result = replace(result, slowdowns=program.runtime.slowdowns())
+    if program.runtime is not None:
+        result = replace(result, slowdowns=program.runtime.slowdowns(result.statistics.distinct))
     if options.on_stored is not None:
         options.on_stored(search.stored())
     if options.on_searched is not None:
@@ -149,6 +148,12 @@ class _SpecSearch(SequentialBFS):
         parent = self._parents.__getitem__
         reader = StateReader(self._module, len(states), self._expanded, values, parent, step)
         return StoredSearch(self._level_starts, reader)
+
+    def _progress(self, seconds: float) -> limits.Progress:
+        progress, runtime = super()._progress(seconds), self.system.program.runtime
+        if runtime is None:
+            return progress
+        return replace(progress, slow_modes=runtime.slowdowns(progress.distinct))
 
     def _witnesses(self) -> dict[int, set[Branch]]:
         if (probed := self.system.branch_witnesses()) is not None:

@@ -244,7 +244,7 @@ class SharedThawer:
             return constant
         if target not in self._objects:
             if node is None or target != place:
-                node = _node_at(self._heap, self._nodes, target)
+                node = node_at(self._heap, self._nodes, target)
             branches = self._prefixes.get(target)
             obj = self._build(node, branches) if branches else self._heap.thawers[node]()
             self._objects[target] = obj
@@ -274,7 +274,7 @@ class SharedThawer:
         return compose(shape, parts)
 
 
-def _node_at(heap: Heap, nodes: Sequence[Node], place: Path) -> Node:
+def node_at(heap: Heap, nodes: Sequence[Node], place: Path) -> Node:
     node = nodes[place[0]]
     for index in place[1:]:
         _, children = heap.parts[node]

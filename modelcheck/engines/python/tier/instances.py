@@ -631,6 +631,11 @@ class PythonTierInstances(InstanceFactory):
             return self.globals.constants[place][1]
         return aliasing.describe_place(self.heap, state, self._slots[place[0]].name, place)
 
+    def shared_class(self, state: InternedState) -> type:
+        """Return the class of an object that two places of the state share.  Requires: one."""
+        node = aliasing.node_at(self.heap, state, self.pattern_of(state)[0].place)
+        return self.heap.parts[node][0].cls
+
     def viewable_slot(self, path: str, name: str) -> Slot | None:
         """Return a field of the object at `path`, if reading it runs no code of the spec."""
         (layout,) = (layout for layout in self._layouts if layout.description.path == path)

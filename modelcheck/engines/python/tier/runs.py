@@ -196,6 +196,8 @@ class MethodRunner:
 
         # What the runs have found
         self.findings = Findings()
+        self.slow_mode_names: dict[str, str] = {}
+        """The values for the placeholders in the reasons of `slow_modes`."""
         self.slow_modes = dict(description.observations.slow_modes)
         """The first location that is to blame for each slow mode, for the report."""
         if description.control.presumes_values:
@@ -426,7 +428,7 @@ class MethodRunner:
         starts_sharing = len(after) > len(before)
         has_sharing = len(after) > instances.size
         if starts_sharing:  # An effect cannot add a suffix, so this run records none.
-            self._note_new_sharing(callee, binding, state)
+            self._note_new_sharing(callee, binding, state, after)
         elif recording.effects is not None:
             chosen = self.chooser.choices if self.chooser.script else ()
             recording.effects.append((chosen, *self._recorder.changes(before)))
@@ -444,7 +446,7 @@ class MethodRunner:
         return StepError(self.locator.describe(error, span.path), None)
 
     def _note_new_sharing(
-        self, callee: Callee, binding: Binding, state: InternedState | None
+        self, callee: Callee, binding: Binding, state: InternedState | None, after: InternedState
     ) -> None:
         """Record that a run has led from a state without shared objects to one with some."""
         if self.instances.heap.has_finalisers:  # Trees with sharing keep dropped objects alive.
@@ -452,7 +454,12 @@ class MethodRunner:
             error = errors.Unfreezable(problem, "release the resource by an ordinary method")
             self._reject_value(callee, binding, state, error)
         self.findings.sharers.add(callee.index)
-        self.slow_modes.setdefault(SlowMode.SHARING, callee.method.span)
+        if SlowMode.SHARING not in self.slow_modes:
+            self.slow_modes[SlowMode.SHARING] = callee.method.span
+            self.slow_mode_names = {
+                "step": callee.method.name,
+                "cls": self.instances.shared_class(after).__name__,
+            }
 
     # Rejections.  Each tells the locator how to repeat the offending run.
 

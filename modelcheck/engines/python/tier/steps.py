@@ -76,6 +76,10 @@ class StepRunner:
         self._last: tuple[InternedState | None, list[Transition]] | None = None
         """The state that was expanded last, and its transitions."""
 
+    @property
+    def shadow_count(self) -> int:
+        return len(self._shadows)
+
     def transitions(
         self, state: InternedState | None, *, is_replay: bool = False
     ) -> list[Transition]:

@@ -23,7 +23,7 @@ from collections.abc import Set as AbstractSet
 from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property, partial
 from math import lcm, prod
-from typing import NoReturn
+from typing import Final, NoReturn
 
 from modelcheck.bounds import first_violation, is_within_bounds
 from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, Transition
@@ -56,6 +56,8 @@ from modelcheck.runtime.description import ParameterDomain, SpecDescription
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import PRESUMES_VALUES
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
+
+_MIN_SLOW_STATES: Final = 1000
 
 
 def python_tier(description: SpecDescription, module: Module) -> PythonTierRuntime:
@@ -105,11 +107,21 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
         """Return a temporal claim, fairness constraint or refinement mapping, with its checks."""
         return self._guarded[name]
 
-    def slowdowns(self) -> tuple[Slowdown, ...]:
-        if self.runner.instances.is_graph:  # Nothing is memoised, so no rewrite of these helps.
+    def slowdowns(self, states: int) -> tuple[Slowdown, ...]:
+        """Return the slow modes so far, if a search of this many states is long enough to suffer.
+
+        A shadow (`steps.py`) costs as much as a state, and a small model may have many.
+        """
+        runner = self.runner
+        # With object graphs nothing is memoised, so no rewrite of these helps.
+        if runner.instances.is_graph or states + self.steps.shadow_count < _MIN_SLOW_STATES:
             return ()
-        causes = (Cause(*mode.value, span) for mode, span in self.runner.slow_modes.items())
-        return tuple(Slowdown(cause, (Effect.SLOW_MODE,)) for cause in causes)
+        slowdowns: list[Slowdown] = []
+        for mode, span in runner.slow_modes.items():
+            reason, fix = mode.value
+            cause = Cause(reason.format_map(runner.slow_mode_names), fix, span)
+            slowdowns.append(Slowdown(cause, (Effect.SLOW_MODE,)))
+        return tuple(slowdowns)
 
     def bound_claim(self, claim: Claim) -> BoundClaim:
         return claims.PythonTierClaim(claim, self._methods[claim.name], self.runner)

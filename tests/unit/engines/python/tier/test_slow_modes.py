@@ -13,7 +13,7 @@ from support.python_tier import PRELUDE, check, declared_program, depths, spec_w
 
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
-from modelcheck.engines.python.tier import runs, steps
+from modelcheck.engines.python.tier import runs, steps, system
 from modelcheck.engines.python.tier.bindings import Callee
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.notes import slowdowns_json
@@ -186,10 +186,22 @@ def test_a_long_search_names_the_line_of_a_slow_mode(
     text = spec_with("self.a, self.b = [], []", step)
     program = declared_program(text)
     assert not slowdowns_json(python.explore(program))
-    monkeypatch.setattr(python, "_MIN_SLOW_STATES", 1)
+    monkeypatch.setattr(system, "_MIN_SLOW_STATES", 1)
     (slowdown,) = python.explore(program).slowdowns
-    assert (slowdown.cause.reason, slowdown.cause.help) == mode.value
+    reason, fix = mode.value
+    assert slowdown.cause.reason == reason.format(step="step", cls="list")
+    assert slowdown.cause.help == fix
     assert line in (PRELUDE + text).splitlines()[slowdown.cause.span.line - 1]
+
+
+def test_the_shadows_of_a_single_state_make_a_search_long(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(system, "_MIN_SLOW_STATES", 3)
+    step = "self.a[oneof(range(3))] = self.a[oneof(range(3))]"
+    text = spec_with("self.a = [Cell(), Cell(), Cell()]", step, "", CELL)
+    result = python.explore(declared_program(text))
+    assert result.statistics.distinct == 1
+    (slowdown,) = result.slowdowns
+    assert slowdown.cause.reason == "`step` leaves a mutable `Cell` in two places"
 
 
 @pytest.mark.parametrize(
