@@ -114,7 +114,7 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
     def method(instance: PyObject, *arguments: PyObject) -> object:
         if function is module.init:
             _add_missing_components(instance, accelerator.components)
-            fields = {}
+            fields: dict[str, Value] = {}
         else:
             fields = _current_fields(instance, module)
         # While the engine evaluates a claim about a step, `previous` is an instance over the state
@@ -153,7 +153,8 @@ def _add_missing_components(instance: PyObject, components: Sequence[Wiring]) ->
     """
     for component in components:
         owner, _, name = component.path.rpartition(".")
-        vars(component_at(instance, owner)).setdefault(name, object.__new__(component.cls))
+        attributes: dict[str, object] = vars(component_at(instance, owner))
+        attributes.setdefault(name, object.__new__(component.cls))
 
 
 def _current_fields(proxy: PyObject, module: Module) -> dict[str, Value]:
