@@ -14,17 +14,21 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 
-from modelcheck.ir.expr import Compare, Constant, Relation, SetLiteral
-from modelcheck.ir.traversal import Node, children
-from modelcheck.ir.types import SortType
 from modelcheck.ir.values import Atom, Record, Value
 from modelcheck.report.processes import envelopes
+from modelcheck.report.processes.changes import Changes, Element
 from modelcheck.report.processes.envelopes import is_identifier, message_fields
-from modelcheck.report.processes.locations import Location, Selector
+from modelcheck.report.processes.evidence import (
+    Entry,
+    StepEvidence,
+    fixed_actor,
+    gather_evidence,
+    only_value,
+)
+from modelcheck.report.processes.locations import Location
 from modelcheck.report.processes.transfers import Transfer, is_named_drop, is_named_receipt
 from modelcheck.semantics.threads import DATA_NAME, Thread, Threads
 
@@ -32,9 +36,8 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.processes.changes import Changes, Element
     from modelcheck.report.processes.step_facts import StepFacts
-    from modelcheck.semantics.trace import Step, Trace
+    from modelcheck.semantics.trace import State, Trace
 
 _K = TypeVar("_K")
 
@@ -44,6 +47,8 @@ _NODE_TABLE: Final = re.compile(
     r"(\w+[._])?(node|server|replica|peer|member|worker|client|agent|actor|host|site|processe)s"
 )
 """The conventional names of a field with an entry for each node."""
+_DATA_KEY: Final = re.compile(r"(\w+_)?(key|account|order|item|job|task|txn?)(_?id)?")
+"""A table that is indexed by a message's field with such a name holds data, not nodes."""
 _NETWORK: Final = re.compile(r"net|link|wire|transport|channel|bus|router|env", re.IGNORECASE)
 """An actor with such a name delivers messages to others."""
 _INBOX: Final = re.compile(r"inbox|mailbox|incoming|inbound|recv|received")
@@ -51,13 +56,6 @@ _INBOX: Final = re.compile(r"inbox|mailbox|incoming|inbound|recv|received")
 
 Slot: TypeAlias = tuple[str, str | int]
 """A possible address: a collection, and a field of its elements or the position of a key."""
-
-
-class Entry(NamedTuple):
-    """A part of the state that a node may own: `nodes[1]`, or a whole field if `key` is `None`."""
-
-    table: str
-    key: Value
 
 
 class Ends(NamedTuple):
@@ -72,59 +70,10 @@ class Ends(NamedTuple):
     sender: Value = None
 
 
-@dataclass(slots=True)
-class StepEvidence:
-    """What a step shows by itself.
-
-    `declared` is its actor by `by=`, `@process` or a log, and `default` its actor by a parameter.
-    `changed` has the entries whose state it changes, apart from channels.  `overwritten` has those
-    to which it does more than add, since an addition may be a message that is never taken.
-    """
-
-    step: Step
-    declared: Thread | None = None
-    default: Thread | None = None
-    taken: list[Transfer] = field(default_factory=list[Transfer])
-    sent: list[Element] = field(default_factory=list["Element"])
-    changed: set[Entry] = field(default_factory=set[Entry])
-    overwritten: set[Entry] = field(default_factory=set[Entry])
-    objects: set[Value] = field(default_factory=set[Value])
-    """The fields among `changed` that hold one object."""
-    members: set[Value] = field(default_factory=set[Value])
-    """The elements of sorts that it adds to a plain set, which is a flag for each."""
-    counters: set[Entry] = field(default_factory=set[Entry])
-
-    @property
-    def only_object(self) -> Value:
-        """The one object that the step changes, if it changes no entry outside it."""
-        keyed = {table.partition(".")[0] for table, key in self.changed if key is not None}
-        return _single(self.objects) if keyed <= self.objects else None
-
-    def keys(self, tables: Collection[str]) -> set[Value]:
-        """Return the keys at which the step changes one of `tables`; additions count last."""
-        for entries in (self.overwritten, self.changed):
-            if keys := {key for table, key in entries if table in tables} - {None}:
-                return keys
-        return set()
-
-    def changes_entry_of(self, node: Value) -> bool:
-        """Return whether the step changes an entry for `node`, outside any single object."""
-        return any(
-            key == node and table.partition(".")[0] not in self.objects
-            for table, key in self.changed
-        )
-
-
 def element_slots(element: Element) -> dict[Slot, Value]:
     """Return the keys and fields of an element that may be addresses."""
     parts = [*enumerate(element.place.keys), *message_fields(element.value).items()]
     return {(element.place.collection, name): x for name, x in parts if is_identifier(x)}
-
-
-def _single(values: Iterable[Value]) -> Value:
-    """Return the only value other than `None`, if there is just one."""
-    distinct = {*values} - {None}
-    return distinct.pop() if len(distinct) == 1 else None
 
 
 def _first(*values: Value) -> Value:
@@ -162,80 +111,50 @@ class ActorInference:
         self._module, self._facts, self._changes = module, facts, changes
         self._is_given = given is not None
         self._fixed = cache(partial(fixed_actor, module))
-        self.channels = {
-            x.element.place.collection
-            for x in transfers
-            if (x.is_taken and x.sent and not (x.stays and x.element.place.keys))
-            or envelopes.named_recipient(message_fields(x.element.value)) is not None
-        }
-        self.evidence = [self._gather(*each, threads) for each in enumerate(trace.steps)]
+        self.channels = _channels(transfers)
+        self.evidence = [
+            gather_evidence(module, threads, *each, self.channels)
+            for each in zip(trace.steps, facts, changes, strict=True)
+        ]
         for step, actor in zip(self.evidence, given or (), strict=False):
             step.declared = None if actor is None else Thread("", actor)
         for transfer in transfers:
             if transfer.is_taken:
                 self.evidence[transfer.ended or 0].taken.append(transfer)
-        threads_ = (step.declared or step.default for step in self.evidence)
-        self._sorts = {_type(x.value) for x in threads_ if x and isinstance(x.value, Atom)}
+        acting = filter(None, (step.thread for step in self.evidence))
+        self._sorts = {x.value.type_name for x in acting if isinstance(x.value, Atom)}
         self._transfers = [x for x in transfers if x.is_taken and x.sent]
+        self._received = {x.element.place.collection for x in self._transfers}
         self._objects = {*self._communicating_objects()}
-        declared = (x.actor for x in module.actions if x.actor is not None)
-        unique = (x.name for x in module.processes if x.parameter is None)
-        self.names = {*self._objects, *declared, *unique}
+        self.names = self._objects | _declared_names(module)
         self._action_objects = _unanimous(
-            (step.step.action, _single(step.objects & self._objects))
+            (step.step.action, only_value(step.objects & self._objects))
             for step in self.evidence
             if step.objects or step.overwritten
         )
-        self._likely_tables = {*self._tables_of_objects(trace)}
-        self.tables = {*self._likely_tables}
         self._slot_tables = _unanimous(self._slot_votes())
+        data = {table for slot, table in self._slot_tables if _DATA_KEY.fullmatch(str(slot[1]))}
+        self._likely_tables = {*self._tables_of_objects(next(reversed(trace.states), ()))} - data
+        self.tables = {*self._likely_tables}
         self.sender_slots: Collection[Slot] = ()
         self.recipient_slots: Collection[Slot] = ()
         self.aliases: Mapping[Value, Value] = {}
         self._field_owners: Mapping[str, Value] = {}
         self._event_parameters = _event_parameters(trace)
         self.ends: list[Ends] = []
+        self._authors: dict[Element, Value] = {}
+        """The node that has last added each element, up to the step that is being attributed."""
         for _ in range(_ROUNDS):
-            self.ends = []
-            for step in self.evidence:
-                self.ends.append(self._attribute(step))
-            self._learn()
+            self.ends, self._authors = [], {}
+            for step, change in zip(self.evidence, changes, strict=True):
+                ends = self._attribute(step)
+                self.ends.append(ends)
+                self._authors.update(dict.fromkeys(change.added, ends.actor))
+            self._learn_addresses()
+            self._learn_owners()
+            self.aliases = self._find_aliases()
 
-    # --- What each step shows by itself.
-
-    def _gather(self, number: int, step: Step, threads: Threads) -> StepEvidence:
-        evidence = StepEvidence(step)
-        if step.action is None:
-            return evidence
-        action, changes = self._module.action(step.action), self._changes[number]
-        instance = self._module.acting_instance(step.action, step.arguments)
-        instance = instance or self._facts[number].victim
-        value = action.acting_value(step.arguments)
-        thread = threads.thread(action, step.arguments)
-        thread = thread or (Thread("", value) if isinstance(value, Atom) else None)
-        if instance is not None:
-            evidence.declared = Thread(instance.process.name, instance.identifier)
-            if instance.process.parameter is None:
-                evidence.declared = Thread("", instance.name)
-        elif action.actor is not None:
-            evidence.declared = Thread("", action.actor)
-        elif action.is_by_declared:
-            evidence.declared = thread
-        elif value is not None or not is_named_drop(step.action):  # `drop(i)` has an index.
-            evidence.default = thread
-        evidence.sent = [x for x in changes.added if x.place.collection in self.channels]
-        added, removed = (
-            [x.place for x in elements if x.place.collection not in self.channels]
-            for elements in (changes.added, changes.removed)
-        )
-        evidence.overwritten = {*map(_entry, (*changes.written, *removed))}
-        evidence.changed = evidence.overwritten | {*map(_entry, added)}
-        plain = (x for x in changes.added if not x.place.path and x not in evidence.sent)
-        evidence.members = {x.value for x in plain if isinstance(x.value, Atom)}
-        evidence.counters = {*map(_entry, changes.incremented)}
-        places = (*changes.written, *removed, *added)
-        evidence.objects = {x.field for x in places if x.path and isinstance(x.path[0], Selector)}
-        return evidence
+    # --- What the trace shows before any step is attributed.
 
     def _communicating_objects(self) -> Iterator[Value]:
         """Yield each object that alone changes at just one end of a message."""
@@ -245,14 +164,14 @@ class ActorInference:
                 if one.only_object != other.only_object and one.only_object is not None:
                     yield one.only_object
 
-    def _tables_of_objects(self, trace: Trace) -> Iterator[str]:
+    def _tables_of_objects(self, last: State) -> Iterator[str]:
         """Yield the fields that are likely to have an entry for each node, by name or by shape."""
+        values = dict(zip(self._module.field_names(), last, strict=False))
         for step in self.evidence:
             receives = bool(self._transfers) or is_named_receipt(step.step.action)
             for table, key in step.changed:
                 if key is None or table.partition(".")[0] in self._objects:
                     continue
-                values = dict(zip(self._module.field_names(), trace.states[-1], strict=True))
                 entry = Location(table, (key,)).value_in(values.get(table))
                 if _NODE_TABLE.fullmatch(table) or (receives and isinstance(entry, Record)):
                     yield table
@@ -272,20 +191,18 @@ class ActorInference:
             return Ends()
         if step.declared is not None or self._is_given:
             actor = step.declared and step.declared.value
-            is_name = actor in self.names
-            receiver = self._receiving_node(step, actor) if is_name else actor
-            return Ends(actor, receiver, self._sender(step, receiver) if is_name else actor)
+            if actor not in self.names:
+                return Ends(actor, actor, actor)
+            receiver = self._receiving_node(step, actor)
+            return Ends(actor, receiver, self._sender(step, receiver))
         actor = self._receiver(step) if step.taken else self._initiator(step)
         actor = self.aliases.get(actor, actor)
         return Ends(actor, actor, self._sender(step, actor))
 
     def _addressee(self, step: StepEvidence) -> Value:
         """Return the recipient that the message, or an argument, of a receiving step names."""
-        named = (self._named_recipient(x.element) for x in step.taken)
-        return _first(_single(named), envelopes.named_recipient(dict(step.step.arguments)))
-
-    def _named_recipient(self, element: Element) -> Value:
-        return envelopes.named_recipient(message_fields(element.value))
+        named = (_named_recipient(x.element) for x in step.taken)
+        return _first(only_value(named), envelopes.named_recipient(dict(step.step.arguments)))
 
     def _receiving_node(self, step: StepEvidence, name: Value) -> Value:
         """Return the node that gets the message which a step with a declared `name` takes."""
@@ -300,44 +217,50 @@ class ActorInference:
 
     def _receiver(self, step: StepEvidence) -> Value:
         """Return the node that takes a step which receives a message."""
-        default = step.default and step.default.value
+        default = step.default_node
         addressee = self._addressee(step)
         senders = {self.ends[x.sent].sender for x in step.taken if x.sent}
         if addressee is not None:
             is_refuted = step.changes_entry_of(default) and not step.changes_entry_of(addressee)
-            return default if is_refuted and default is not None else addressee
+            return _first(default, addressee) if is_refuted else addressee
         slots = {
             slot: value
             for transfer in step.taken
             for slot, value in element_slots(transfer.element).items()
-            if slot not in self.sender_slots and _may_be_recipient(slot)
+            if self._may_be_recipient(slot)
         }
         # The entries that such a message changes when it changes any.
         entries = {Entry(table, slots[slot]) for slot, table in self._slot_tables if slot in slots}
         matching = {key for table, key in entries & step.changed}
         owners = step.keys(self.tables)
-        flagged = _single((step.members & {*slots.values()}) - senders)
-        is_own = default in owners or (
-            default in senders and flagged is None and self._takes_own(step, default)
-        )
+        flagged = only_value((step.members & {*slots.values()}) - senders)
+        is_own = default in senders and flagged is None and self._takes_own(step, default)
         return _first(
-            default if is_own else None,
-            _single(matching & owners),
-            _single(owners),
+            default if is_own or default in owners else None,
+            only_value(matching & owners),
+            only_value(owners),
             None if default in senders or self._is_from(step, default) else default,
-            _single({key for table, key in entries if table in self.tables} - senders),
+            only_value({key for table, key in entries if table in self.tables} - senders),
             self._object(step),
-            _single(matching - senders),
+            only_value(matching - senders),
             flagged,
-            _single(self.recipient(x.element, _single(senders)) for x in step.taken),
+            only_value(self.recipient(x.element, only_value(senders)) for x in step.taken),
             self._by_convention(step),
+        )
+
+    def _may_be_recipient(self, slot: Slot) -> bool:
+        name = str(slot[1])
+        return not (
+            slot in self.sender_slots
+            or DATA_NAME.fullmatch(name)
+            or envelopes.SENDER.fullmatch(name)
         )
 
     def _object(self, step: StepEvidence) -> Value:
         """Return the named node whose object a step changes, or that its action is known for."""
         prefix = re.split(r"[._]", step.step.action or "")[0]
         return _first(
-            _single(step.objects & self._objects),
+            only_value(step.objects & self._objects),
             prefix if prefix in self.names else None,
             self._action_objects.get(step.step.action) if step.taken else None,
         )
@@ -354,44 +277,34 @@ class ActorInference:
         """
         if self._object(step) is not None:
             return False
-        if any(node in x.element.place.keys for x in step.taken) and step.changes_entry_of(node):
-            return True
         shared = {entry for entry in step.overwritten if entry.key in {None, node}}
         shared |= {entry for entry in step.changed if is_named_receipt(step.step.action)}
         return not shared - step.counters
 
     def _initiator(self, step: StepEvidence) -> Value:
         """Return the node that takes a step which receives no message."""
-        default = _first(self._fixed(step.step.action or ""), step.default and step.default.value)
+        default = step.default_node
         arguments = dict(step.step.arguments)
         owners = step.keys(self.tables)
-        single = _single(step.objects & self._objects)
-        messages = [message_fields(element.value) for element in step.sent]
-        sender = _single(map(envelopes.named_sender, messages))
+        single = only_value(step.objects & self._objects)
+        origin = only_value(map(self._origin, step.sent))
         if (exchange := self.exchange(step)) is not None:
             return exchange[1]
         if default is not None:
             if step.changes_entry_of(default):
                 return default
-            if any(self._named_recipient(element) == default for element in step.sent):
-                return _first(sender, single, _single(owners), default)
+            if any(_named_recipient(element) == default for element in step.sent):
+                return _first(origin, single, only_value(owners), default)
             is_unnamed = self._is_read_by_unnamed_node(step, default)
             return _first(single, None if is_unnamed else default)
         if not (arguments or step.sent) and any(key is None for _, key in step.changed):
             # A round for all elements of a sort may happen to change only one.
             owners = {owner for owner in owners if not isinstance(owner, Atom)}
-        named = {
-            x for name, x in arguments.items() if is_identifier(x) and not DATA_NAME.fullmatch(name)
-        }
         return _first(
             single,
-            _single(owners),
-            sender,
-            _single(owners & named),
-            *(envelopes.named_recipient(message_fields(x)) for x in arguments.values() if owners),
-            _single(key for _, key in step.changed if step.sent and key in named),
-            envelopes.named_sender(arguments) if step.sent or owners else None,
-            _single(self._origin(element) for element in step.sent),
+            only_value(owners),
+            origin,
+            envelopes.named_sender(arguments) if step.sent else None,
             self._by_convention(step),
         )
 
@@ -399,9 +312,7 @@ class ActorInference:
         """Return the two ends of a step like `gossip(src, dst)`, which uses no network."""
         arguments = dict(step.step.arguments)
         pair = envelopes.named_sender(arguments), envelopes.named_recipient(arguments)
-        is_direct = not (
-            step.sent or step.taken or self._module.action(step.step.action or "").fault
-        )
+        is_direct = not (step.sent or step.taken or step.is_fault)
         changed = {key for table, key in step.overwritten if table in self.tables}
         return pair if is_direct and None not in pair and pair[1] in changed - {pair[0]} else None
 
@@ -412,29 +323,25 @@ class ActorInference:
         touched = (x.place for x in (*changes.added, *changes.removed))
         if (
             not isinstance(node, Atom)
-            or self._module.action(step.step.action or "").fault
+            or step.is_fault
             or any(node in place.keys for place in touched)
             or any(isinstance(x.value, Record) for x in changes.added)
         ):
             return False
-        read = {item for item in self._facts[number].read_set if isinstance(item.value, Record)}
-        earlier = zip(self.ends, self._facts, strict=False) if read else ()
-        sent = {
-            item for ends, each in earlier if ends.actor == node for item in each.item_changes[0]
-        }
-        return bool(read) and read <= sent
+        read = (x for x in self._facts[number].read_set if isinstance(x.value, Record))
+        return {self._authors.get(Element(Location(x.field), x.value)) for x in read} == {node}
 
     def _by_convention(self, step: StepEvidence) -> Value:
         """Return a node by the weakest evidence: events, the action's name, and plain fields."""
         action, arguments = step.step.action or "", step.step.arguments
-        is_fault = self._module.action(action).fault or is_named_drop(action)
+        is_fault = step.is_fault or is_named_drop(action)
         is_plain = not is_fault and all(key is None for _, key in step.changed)
         return _first(
-            _single(event.process for event in step.step.events or ()),
+            only_value(event.process for event in step.step.events or ()),
             *(value for name, value in arguments[:1] if name in self._event_parameters),
             self._fixed(action),
             self._object(step),
-            _single(self._field_owners.get(table) for table, _ in step.changed if is_plain),
+            only_value(self._field_owners.get(table) for table, _ in step.changed if is_plain),
         )
 
     def _sender(self, step: StepEvidence, actor: Value) -> Value:
@@ -442,17 +349,15 @@ class ActorInference:
         owners = {key for table, key in step.overwritten if table in self.tables}
         owners = (owners | (step.objects & self._objects)) - {None}
         owners = {self.aliases.get(owner, owner) for owner in owners}
-        if owners <= {actor} or not step.sent:
+        if owners <= {actor}:
             return actor
-        named = _single(self._origin(element) for element in step.sent)
+        named = only_value(self._origin(element) for element in step.sent)
         if named in owners:
             return named
-        if step.default is not None and step.default.value == actor:
-            return actor
         others = owners - {self.recipient(element, None) for element in step.sent}
         if step.declared is not None:  # It may keep a table about the other nodes.
             others &= self.names
-        return _single(others) if others else actor
+        return only_value(others) if others else actor
 
     def _origin(self, element: Element) -> Value:
         """Return the sender that a message, or its place, is known to name."""
@@ -460,7 +365,7 @@ class ActorInference:
         link = self._link(element)
         return _first(
             envelopes.named_sender(message_fields(element.value)),
-            _single(slots[slot] for slot in slots if slot in self.sender_slots),
+            only_value(slots[slot] for slot in slots if slot in self.sender_slots),
             link and link[0],
         )
 
@@ -468,13 +373,11 @@ class ActorInference:
         """Return the node to which a message is addressed, or `None` if that is not evident."""
         slots = element_slots(element)
         keys, link = element.place.keys, self._link(element)
-        is_link = link is not None and sender in link
         is_inbox = len(keys) == 1 and (element.place.collection, 0) not in self.sender_slots
         node = _first(
-            self._named_recipient(element),
-            _single(slots[slot] for slot in slots if slot in self.recipient_slots),
-            _first(_single({*keys} - {sender}), sender) if is_link else None,
-            link and link[1],
+            _named_recipient(element),
+            only_value(slots[slot] for slot in slots if slot in self.recipient_slots),
+            link and link[0 if link[1] == sender else 1],
             keys[0] if is_inbox and _type(keys[0]) in self._sorts and keys[0] != sender else None,
         )
         return self.aliases.get(node, node)
@@ -482,11 +385,9 @@ class ActorInference:
     def undelivered_recipient(self, element: Element, sender: Value) -> Value:
         """Return the `recipient`, or else the only other node that a message names."""
         named = {x for x in message_fields(element.value).values() if _type(x) in self._sorts}
-        is_known = any(
-            x.element.place.collection == element.place.collection for x in self._transfers
-        )
+        is_known = element.place.collection in self._received
         return _first(
-            self.recipient(element, sender), None if is_known else _single(named - {sender})
+            self.recipient(element, sender), None if is_known else only_value(named - {sender})
         )
 
     def _link(self, element: Element) -> tuple[Value, Value] | None:
@@ -500,8 +401,9 @@ class ActorInference:
 
     # --- What a round shows.
 
-    def _learn(self) -> None:
-        steps = [*zip(self.evidence, self.ends, strict=True)]
+    def _learn_addresses(self) -> None:
+        """Find the parts of messages that always equal their sender, or their receiver."""
+        steps = zip(self.evidence, self.ends, strict=True)
         self.sender_slots = _unanimous(
             (slot, self.aliases.get(value, value) == ends.sender)
             for step, ends in steps
@@ -517,9 +419,11 @@ class ActorInference:
             for slot, value in element_slots(transfer.element).items()
             if receiver is not None or isinstance(slot[1], int)
         )
-        self.recipient_slots = {
-            slot for slot in agreeing if slot not in self.sender_slots and _may_be_recipient(slot)
-        }
+        self.recipient_slots = {*filter(self._may_be_recipient, agreeing)}
+
+    def _learn_owners(self) -> None:
+        """Find the tables in which each node changes its own entry, and the fields of one node."""
+        steps = [*zip(self.evidence, self.ends, strict=True)]
         owned = [
             (table, (table, ends.actor) in step.changed)
             for step, ends in steps
@@ -529,7 +433,6 @@ class ActorInference:
         ]
         refuted = {table for table, _ in owned} - {table for table, is_own in owned if is_own}
         self.tables = (self._likely_tables - refuted) | {*_unanimous(owned)}
-        self.aliases = self._find_aliases()
         self._field_owners = _unanimous(
             (entry.table, ends.actor)
             for step, ends in steps
@@ -545,7 +448,7 @@ class ActorInference:
         pairs: set[tuple[Value, Value]] = set()
         for step in (step for step in self.evidence if step.taken):
             declared = step.declared and step.declared.value
-            single = _single(step.objects & self._objects)
+            single = only_value(step.objects & self._objects)
             name = declared if declared in self.names else single
             if name is not None and not step.keys(self.tables):
                 pairs |= {(self._addressee(step), name), (single, name)}
@@ -560,23 +463,24 @@ class ActorInference:
         }
 
 
-def _entry(place: Location) -> Entry:
-    """Return the entry that contains `place`: its path as far as the first key."""
-    table = place.field
-    for part in place.path:
-        if not isinstance(part, Selector):
-            return (
-                Entry(table, place.keys[0]) if is_identifier(place.keys[0]) else Entry(table, None)
-            )
-        table += f".{part.name}"
-    return Entry(table, None)
+def _channels(transfers: Iterable[Transfer]) -> set[str]:
+    """Return the collections from which a step takes what another added, or with addresses."""
+    return {
+        x.element.place.collection
+        for x in transfers
+        if (x.is_taken and x.sent and not (x.stays and x.element.place.keys))
+        or _named_recipient(x.element) is not None
+    }
 
 
-def _may_be_recipient(slot: Slot) -> bool:
-    name = slot[1]
-    return isinstance(name, int) or not (
-        DATA_NAME.fullmatch(name) or envelopes.SENDER.fullmatch(name)
-    )
+def _named_recipient(element: Element) -> Value:
+    return envelopes.named_recipient(message_fields(element.value))
+
+
+def _declared_names(module: Module) -> set[Value]:
+    """Return the names that `by=` gives, and those of the processes with one instance."""
+    unique = (process.name for process in module.processes if process.parameter is None)
+    return {*(action.actor for action in module.actions), *unique} - {None}
 
 
 def _type(value: Value) -> object:
@@ -597,26 +501,3 @@ def _event_parameters(trace: Trace) -> set[str]:
             if not isinstance(value, Atom)
         )
     }
-
-
-def fixed_actor(module: Module, name: str) -> Atom | None:
-    """Return the only element of a sort that an action without an actor mentions, if any."""
-    action = module.action(name)
-    if action.by is not None or action.actor is not None or not module.has_bodies:
-        return None
-    named = {
-        element for statement in action.function.body for element in _mentioned_elements(statement)
-    }
-    return named.pop() if len(named) == 1 else None
-
-
-def _mentioned_elements(node: Node) -> Iterator[Atom]:
-    """Yield the sort elements that `node` mentions, except in exclusions like `p != SENDER`."""
-    match node:
-        case Compare(Relation.NE) | SetLiteral():
-            return
-        case Constant(value=Atom() as value, type=SortType()):
-            yield value
-        case _:
-            for child in children(node):
-                yield from _mentioned_elements(child)

@@ -35,13 +35,15 @@ class Element:
 class Changes:
     """What a step does to the state of the protocol.
 
-    `heads` has the removed elements that were first in a list.  `incremented` has the written
-    fields that rose by one, as a counter that bounds the model does.
+    `heads` has the removed elements that were first in a list, and `slots` the places that held
+    just a removed record.  `incremented` has the written fields that rose by one, as a counter that
+    bounds the model does.
     """
 
     added: list[Element] = field(default_factory=list[Element])
     removed: list[Element] = field(default_factory=list[Element])
     heads: set[Element] = field(default_factory=set[Element])
+    slots: set[Location] = field(default_factory=set[Location])
     written: list[Location] = field(default_factory=list[Location])
     incremented: set[Location] = field(default_factory=set[Location])
 
@@ -89,6 +91,8 @@ class _Differ:
         changes.added += [Element(place, value) for value in (come - gone).elements()]
         if isinstance(old, tuple) and old and gone[old[0]] > come[old[0]]:
             changes.heads.add(Element(place, old[0]))
+        if isinstance(old, val.Record):
+            changes.slots.add(place)
         if gone == come:
             changes.written.append(place)
         if not place.path and type(old) is int and new == old + 1:

@@ -61,28 +61,30 @@ class Arrow:
 def infer_arrows(attribution: Attribution) -> list[Arrow]:
     """Return the arrows of a trace, in no particular order."""
     transferred = [
-        (transfer, arrow)
+        (transfer.element, arrow)
         for transfer in attribution.transfers
         if transfer.sent and (arrow := _transfer_arrow(attribution, transfer))
     ]
+    links = {x.name for x in attribution.module.fields if locations.is_channel_type(x.type)}
     # A node that takes back its own element has not sent it, unless others use that field too.
-    channels = {x.name for x in attribution.module.fields if locations.is_channel_type(x.type)}
-    channels.update(
-        transfer.element.place.collection
-        for transfer, arrow in transferred
-        if arrow.taken and (arrow.source != arrow.target or _has_recipient(transfer.element))
-    )
+    channels = links | {
+        element.place.collection
+        for element, arrow in transferred
+        if arrow.taken and (arrow.source != arrow.target or _has_recipient(element))
+    }
+    channels -= _shared_collections(attribution)
     emptied = {x.place.collection for changes in attribution.changes for x in changes.removed}
     read = [*_read_arrows(attribution, emptied)]
     seen = {(arrow.value, arrow.sent, arrow.target) for arrow in read}
+    # Where elements stay for ever, nothing shows that one is still on its way.
+    consumed = emptied | links
     arrows = [
         arrow
-        for transfer, arrow in transferred
-        if transfer.element.place.collection in channels
-        # Where elements stay for ever, nothing shows that one is still on its way.
+        for element, arrow in transferred
+        if element.place.collection in channels
         if arrow.taken
         or (
-            _is_consumed(attribution, transfer, emptied)
+            element.place.collection in consumed
             and (arrow.value, arrow.sent, arrow.target) not in seen
         )
     ]
@@ -90,16 +92,29 @@ def infer_arrows(attribution: Attribution) -> list[Arrow]:
 
 
 def _has_recipient(element: Element) -> bool:
-    """Return whether a message names its recipient, or one node twice."""
-    fields = message_fields(element.value)
-    atoms = [value for value in fields.values() if isinstance(value, Atom)]
-    return envelopes.named_recipient(fields) is not None or len(atoms) > len({*atoms})
+    return envelopes.named_recipient(message_fields(element.value)) is not None
 
 
-def _is_consumed(attribution: Attribution, transfer: Transfer, emptied: set[str]) -> bool:
-    name = transfer.element.place.collection
-    fields = (x for x in attribution.module.fields if x.name == name)
-    return name in emptied or any(locations.is_channel_type(x.type) for x in fields)
+def _shared_collections(attribution: Attribution) -> set[str]:
+    """Return the common fields whose plain values are a pool of resources, or nodes that wait."""
+    inference = attribution.inference
+    actors = {ends.actor for ends in inference.ends}
+    plain: set[str] = set()
+    pools: set[str] = set()
+    queues: set[str] = set()
+    for transfer in attribution.transfers:
+        place, value = transfer.element.place, transfer.element.value
+        if place.keys or message_fields(value) or not transfer.is_taken:
+            continue
+        plain.add(place.collection)
+        sender = inference.ends[transfer.sent].sender
+        taker = inference.ends[transfer.ended or 0].receiver
+        is_member = value in (actors - {taker} if isinstance(value, Atom) else {sender})
+        if not transfer.sent:
+            pools.add(place.collection)
+        elif not is_member or taker in inference.names:
+            queues.add(place.collection)
+    return pools | (plain - queues)
 
 
 def _transfer_arrow(attribution: Attribution, transfer: Transfer) -> Arrow | None:
@@ -122,22 +137,12 @@ def _transfer_arrow(attribution: Attribution, transfer: Transfer) -> Arrow | Non
         recipient = inference.recipient(element, sending.sender)
         receiver = inference.ends[number].receiver
         target = names.of_step(inference.evidence[number], receiver, is_receiver=True)
-        if not _may_take(attribution, element, recipient, receiver):
+        if recipient not in {None, receiver}:
             return None
     if None in (source, target) and not message_fields(element.value):
         return None  # A plain value is as likely to be shared data.
     contents = _contents(attribution, element)
     return Arrow(contents, source, target, transfer.sent, number, transfer.is_lost, element.value)
-
-
-def _may_take(attribution: Attribution, element: Element, recipient: Value, taker: Value) -> bool:
-    """Return whether an element that `taker` removes or reads is a message to it."""
-    is_name = taker in attribution.inference.names
-    if isinstance(element.value, Atom) and not element.place.keys and not is_name:
-        actors = {ends.actor for ends in attribution.inference.ends}
-        return element.value == taker or element.value not in actors  # Not a set of members.
-    # An address that is no other node's may be that of a named one.
-    return recipient in {None, taker} or (is_name and not _has_recipient(element))
 
 
 def _read_arrows(attribution: Attribution, consumed: set[str]) -> Iterator[Arrow]:
@@ -180,8 +185,7 @@ def _contents(attribution: Attribution, element: Element) -> Contents:
     if not fields:
         text = format_value(value)
         is_on_link = len(place.keys) > 1 and isinstance(value, Atom)
-        is_clear = isinstance(value, Record) or is_on_link
-        return Contents("", (), text if is_clear else f"{place.collection}: {text}")
+        return Contents("", (), text if is_on_link else f"{place.collection}: {text}")
     recipient = envelopes.named_recipient(fields)
     addresses = {
         name

@@ -20,23 +20,30 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.processes.actors import ActorInference, StepEvidence
+    from modelcheck.report.processes.actors import ActorInference
     from modelcheck.report.processes.changes import Element
+    from modelcheck.report.processes.evidence import StepEvidence
     from modelcheck.semantics.trace import Trace
 
 _NODE: Final = "node "
+_CLIENTS: Final = frozenset({"client ", "client_id ", "user ", "producer ", "writer "})
+"""The kinds of thread that send to another role, and not to each other."""
 _ANY_NODE: Final = re.compile(r"\w+=|(node|peer|proc|name|addr|sender|source|receiver|target)\w* ")
 """The kinds of thread whose parameter does not name a role."""
 
 
 @dataclass(eq=False, slots=True)
 class _Role:
-    """`traits` are what its steps have in common, and `kinds` their kinds of thread."""
+    """`traits` are what its steps have in common, and `kinds` their kinds of thread.
+
+    `callers` has the kinds of the threads whose messages it takes.
+    """
 
     traits: set[Hashable]
     kinds: list[str]
     values: set[Value]
     classes: set[str] = field(default_factory=set[str])
+    callers: set[str] = field(default_factory=set[str])
 
     @property
     def word(self) -> str | None:
@@ -70,9 +77,9 @@ class NodeNames:
         }
 
     def _traits(self, step: StepEvidence, node: Value, *, is_receiver: bool) -> set[Hashable]:
-        tables = (x.element.place for x in step.taken if x.element.place.keys == (node,))
+        inboxes = (x.element.place.field for x in step.taken if x.element.place.keys == (node,))
         traits: set[Hashable] = {table for table, key in step.changed if key == node}
-        traits.update(place.field for place in tables if place.field not in self._inference.names)
+        traits.update({*inboxes} - self._inference.names)
         traits.update(_message_trait(x.element) for x in step.taken if is_receiver)
         thread = _own_thread(step, node)
         if thread is not None:
@@ -88,12 +95,15 @@ class NodeNames:
             role.values |= other.values
             role.classes |= other.classes
             role.kinds += other.kinds
+            role.callers |= other.callers
         if thread is not None and thread.kind not in role.kinds:
             role.kinds.append(thread.kind)
         for table in self._inference.tables & {table for table, key in step.changed if key == node}:
             entries = self._entries.get(table, {})
             role.values.update(entries if len(entries) <= lanes.MAX_THREADS else ())
             role.classes.update(x.type_name for x in entries.values() if isinstance(x, Record))
+        senders = (self._inference.evidence[transfer.sent].default for transfer in step.taken)
+        role.callers.update(sender.kind for sender in filter(None, senders))
         self._roles.append(role)
 
     def _role_kinds(self) -> dict[_Role, str]:
@@ -106,7 +116,8 @@ class NodeNames:
             for role in distinct
         }
         for role in self._roles:
-            hosts = [other for other in distinct if role.values <= other.values]
+            clients = role.callers & _CLIENTS
+            hosts = [x for x in distinct if role.values <= x.values and x.word not in clients]
             kinds.setdefault(role, kinds[hosts[0]] if len(hosts) == 1 else common)
         return kinds
 
@@ -128,7 +139,7 @@ class NodeNames:
         if node in self._inference.names:
             return Atom(lanes.NO_SORT, str(node), 0)
         roles = [role for role in self._roles if role.traits & traits]
-        roles = roles or [role for role in self._roles if node in role.values] or self._roles
+        roles = roles or self._roles
         named = {lanes.thread_lane(self._threads, Thread(self._kinds[x], node)) for x in roles}
         return named.pop() if len(named) == 1 else None
 
@@ -161,7 +172,7 @@ class NodeNames:
 
 def _own_thread(step: StepEvidence, node: Value) -> Thread | None:
     """Return the thread that a step's declaration or parameter names, if that is `node`."""
-    thread = step.declared or step.default
+    thread = step.thread
     return thread if thread is not None and thread.kind and thread.value == node else None
 
 

@@ -7,7 +7,6 @@ variable, and has no arrow.
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import Atom, Record, Value
@@ -45,7 +44,6 @@ def read_messages(
     elements: dict[locations.StateItem, _SentItem] = {}
     entries: dict[locations.StateItem, _SentItem] = {}
     readers: set[tuple[_SentItem, Atom | None]] = set()
-    arrays = _arrays(facts)
     for number, (step, fact, actor) in enumerate(zip(trace.steps, facts, actors, strict=True)):
         if not number or step.state is None:
             continue
@@ -53,7 +51,7 @@ def read_messages(
             elements.pop(item, None)
         for item in fact.read_set:
             sent = entries.get(item) or elements.get(item)
-            if sent is None or sent.source == actor or (item.field, item.path) in arrays:
+            if sent is None or sent.source == actor:
                 continue
             is_received = (
                 _is_entry_received(sent, item, actor, step, fact)
@@ -92,17 +90,6 @@ def _record_writes(
             entries[item] = _SentItem(item, actor, number, fact.thread, previous is None)
 
 
-def _arrays(facts: Sequence[StepFacts]) -> Collection[tuple[str, object]]:
-    """Return the field and keys of each collection that keeps its initial, non-zero size."""
-    changes = [
-        [Counter((x.field, x.path) for x in items.elements()) for items in fact.item_changes]
-        for fact in facts
-    ]
-    initial = {place for added, _ in changes[:1] for place in added}
-    resized = {place for added, gone in changes[1:] for place in (added - gone) + (gone - added)}
-    return initial - resized
-
-
 def _is_key(item: locations.StateItem, process: Atom | None, thread: Value) -> bool:
     """Return whether `item` is stored under a process, which may be the plain value `thread`."""
     return any(key is not None and key in item.path for key in (process, thread))
@@ -112,22 +99,14 @@ def _is_entry_received(
     sent: _SentItem, item: locations.StateItem, reader: Atom | None, step: Step, fact: StepFacts
 ) -> bool:
     """Return whether reading a map entry is a receipt."""
-    written = [entry for entry in fact.entry_changes[0] if entry.field == item.field]
-    is_kept = any(entry.path == item.path and entry.value is not None for entry in written)
-    is_emptied = item in fact.entry_changes[1] and not is_kept
+    written = {(x.field, x.path) for x in fact.entry_changes[0] if x.value is not None}
+    is_emptied = item in fact.entry_changes[1] and (item.field, item.path) not in written
     if is_emptied and not (fact.writes_several_fields or is_named_receipt(step.action)):
         return False  # It may be dropping the message.
-    if sent.source not in item.path:  # A mailbox of the reader, or of all if the step has no actor.
-        is_addressed = _is_key(item, reader, fact.thread) or (
-            reader is None and isinstance(item.path[0], Atom)
-        )
-        return is_addressed and (is_emptied or (sent.is_new and not isinstance(item.value, Record)))
-    catches_up = (
-        type(item.value) is int
-        and sent.source in dict(step.arguments).values()
-        and any(reader in entry.path for entry in written)
-    )
-    return is_emptied or catches_up or item.is_counted or item.is_merged
+    if sent.source not in item.path:  # a mailbox of the reader
+        is_first = sent.is_new and not isinstance(item.value, Record)
+        return _is_key(item, reader, fact.thread) and (is_emptied or is_first)
+    return is_emptied or item.is_counted or item.is_merged
 
 
 def _is_element_received(

@@ -9,13 +9,22 @@ import re
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from enum import IntEnum
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.ir.expr import ListLiteral, SetLiteral
+from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace
+from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.values import Record, Value, is_tuple
-from modelcheck.report.processes.envelopes import message_fields, named_recipient, named_sender
+from modelcheck.report.processes.envelopes import (
+    is_identifier,
+    message_fields,
+    named_recipient,
+    named_sender,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Sequence
 
     from modelcheck.ir.module import Module
     from modelcheck.report.processes.changes import Changes, Element
@@ -26,7 +35,7 @@ _WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 _RECEIVES: Final = re.compile(
     r"(receive|recv|rcv|deliver|consume|handle|dispatch|poll|serve|collect|arrive)s?|on"
 )
-_DROPS: Final = re.compile(r"(drop|lose|discard)s?|loss|lost")
+_DROPS: Final = re.compile(r"(drop|lose|discard|omit)s?|dropped|loss(es)?|lost")
 _INTERRUPTS: Final = re.compile(
     r"(crash|restart|reboot|kill|fail|disconnect|reconnect|partition|reset|close|break|cut|expire"
     r"|purge|timeout|duplicate|dup|resend|retransmit|retry|delay|reorder)(e?s)?"
@@ -74,9 +83,8 @@ class _Evidence(IntEnum):
     """Why a removed element may be what its step receives, the strongest reason first."""
 
     ARGUMENT = 0
-    RECORD_AT_HEAD = 1
-    PARTS_ARE_ARGUMENTS = 2
-    OTHER = 3
+    HEAD_OR_PARTS_ARE_ARGUMENTS = 1
+    OTHER = 2
 
 
 def trace_transfers(
@@ -109,12 +117,13 @@ class _Tracker:
         self.pending: defaultdict[Element, list[int]] = defaultdict(list)
         self._by_value: defaultdict[Value, list[Element]] = defaultdict(list)
         self.ended: list[Transfer] = []
+        self._cleared = cache(partial(_cleared_fields, module))
         pairs = [*zip(trace.steps, changes, strict=True)]
         self._taken_by_argument = {
             element.place.collection
             for step, change in pairs
             for element in change.removed
-            if _is_argument(element.value, step) and not self._is_interruption(step)
+            if _is_argument(element.value, step)
         }
         self._removals = Counter(
             (step.action, name)
@@ -126,12 +135,17 @@ class _Tracker:
     def follow(self, number: int) -> None:
         step, changes = self._steps[number], self._changes[number]
         added, removed = [*changes.added], [*changes.removed]
+        before = dict(
+            zip(self._module.field_names(), self._steps[number - 1].state or (), strict=False)
+        )
         origins = [number] * len(added)
         for index, element in enumerate(added):
+            if self.pending.get(element) and not element.is_in(before[element.place.field]):
+                self.pending[element].clear()  # It was overwritten in its slot.
             source = self._source_of_copy(element, removed, step, changes)
             if source is not None:
                 origins[index] = self._remove(source, removed) if source in removed else 0
-        is_interruption = self._is_interruption(step)
+        is_interruption = self._is_interruption(step, changes)
         taken: list[Element] = [] if is_interruption else self._taken(number, removed)
         for element in [*removed]:
             sent = self._remove(element, removed)
@@ -152,20 +166,20 @@ class _Tracker:
         copies = self.pending.get(element)
         return copies.pop(0) if copies else 0
 
-    def _is_interruption(self, step: Step) -> bool:
+    def _is_interruption(self, step: Step, changes: Changes) -> bool:
         """Return whether the messages that a step removes are lost."""
-        is_fault = step.action is not None and self._module.action(step.action).fault
         is_named = _is_named(step.action, _DROPS) or _is_named(step.action, _INTERRUPTS)
-        return is_fault or (is_named and not is_named_receipt(step.action))
+        return (
+            (step.action is not None and self._module.action(step.action).fault)
+            or (is_named and not is_named_receipt(step.action))
+            or any(is_named_drop(counter.field) for counter in changes.incremented)
+        )
 
     def _source_of_copy(
         self, element: Element, removed: Sequence[Element], step: Step, changes: Changes
     ) -> Element | None:
         """Return the message of which the network makes `element`, by moving, ageing or copying."""
-        others = (x for x in removed if not _is_same_message(x, element))
-        if {*changes.written} - changes.incremented or any(
-            _is_argument(x.value, step) for x in others
-        ):
+        if {*changes.written} - changes.incremented:
             return None
         if self.pending.get(element) and _is_argument(element.value, step):
             return element
@@ -177,6 +191,8 @@ class _Tracker:
         is_receipt = step.action in self._effective or is_named_receipt(step.action)
         if not (removed and (is_receipt or self._facts[number].writes_several_fields)):
             return []  # An action that only ever removes may be dropping.
+        if not _has_effect(changes) and any(map(_may_choose_loss, _inputs(step))):
+            return []
         ranks: dict[Element, tuple[_Evidence, int]] = {}
         for element in removed:
             name, reason = element.place.collection, _evidence(element, step, changes)
@@ -184,31 +200,33 @@ class _Tracker:
             is_discarded = (
                 reason is not _Evidence.ARGUMENT
                 and name in self._taken_by_argument
-                and not (reason is _Evidence.PARTS_ARE_ARGUMENTS and self._tests(number, element))
+                and not self._tests(number, element)
             )
-            if not is_discarded and not _is_data(element, reason, changes):
+            if not is_discarded and not _is_data(element, reason, step, changes):
                 # An action takes from its inbox every time, but seldom from a log.
                 ranks[element] = reason, -self._removals[step.action, name]
         best = min(ranks.values(), default=(_Evidence.OTHER, 0))
         candidates = [element for element, rank in ranks.items() if rank == best]
-        arguments = _inputs(step)
-        addressed = [x for x in candidates if x.place.keys and {*x.place.keys} <= arguments]
-        candidates = addressed or candidates
         if best[0] is _Evidence.ARGUMENT:
             return candidates
-        return [x for x in candidates if self._is_read(number, x, candidates)]
+        if len({named_recipient(message_fields(x.value)) for x in candidates} - {None}) > 1:
+            return []  # A round of all nodes has no one receiver.
+        counts = Counter(element.place.collection for element in candidates)
+        return [x for x in candidates if self._is_read(number, x, counts[x.place.collection])]
 
-    def _is_read(self, number: int, element: Element, candidates: Collection[Element]) -> bool:
-        """Return whether a step looks at an element that it removes; `clear()` does not."""
-        facts, place = self._facts[number], element.place
-        alike = [x for x in candidates if x.place.collection == place.collection]
-        is_single = len(alike) == 1
+    def _is_read(self, number: int, element: Element, count: int) -> bool:
+        """Return whether a step looks at an element, one of `count` that it takes from a field."""
+        action, place = self._steps[number].action or "", element.place
+        if _is_named(action, _INTERRUPTS):  # `on_crash` is no receipt, but `on_reset` may be.
+            return False
         if not self._module.has_bodies:
-            return is_single
-        if is_single:
-            read = (location.collection for location in facts.execution.reads)
-            return any(f"{place.collection}.".startswith(f"{name}.") for name in read)
-        return self._tests(number, element)
+            return count == 1
+        if place.field in self._cleared(action):
+            return False
+        if count > 1:
+            return self._tests(number, element)
+        read = (location.collection for location in self._facts[number].execution.reads)
+        return any(f"{place.collection}.".startswith(f"{name}.") for name in read)
 
     def _tests(self, number: int, element: Element) -> bool:
         """Return whether a step is known to depend on the element itself."""
@@ -219,10 +237,17 @@ class _Tracker:
         """Record that a step takes its argument from a collection in which it stays."""
         step = self._steps[number]
         arguments = _inputs(step)
+        added = {element.value for element in self._changes[number].added}
         for value in (*(value for _, value in step.arguments), *step.choices):
             places = self._by_value.get(value, ()) if isinstance(value, Record) else ()
-            present = [x for x in places if self.pending[x] and {*x.place.keys} <= arguments]
-            for element in present[:1]:  # Later ones are copies that receivers keep.
+            present = (x for x in places if self.pending[x] and {*x.place.keys} <= arguments)
+            element = next(present, None)  # Later ones are copies that receivers keep.
+            if element is None:
+                continue
+            is_resent = value in added and element.place.keys == (
+                named_sender(message_fields(value)),
+            )
+            if not is_resent:
                 self.ended.append(Transfer(element, self.pending[element][0], number, stays=True))
 
 
@@ -245,25 +270,42 @@ def _evidence(element: Element, step: Step, changes: Changes) -> _Evidence:
     fields = message_fields(element.value)
     if _is_argument(element.value, step):
         return _Evidence.ARGUMENT
-    if fields and element in changes.heads:
-        return _Evidence.RECORD_AT_HEAD
     is_named = {*(fields.values() or [element.value])} <= _inputs(step)
     if is_named or element in changes.heads:
-        return _Evidence.PARTS_ARE_ARGUMENTS
+        return _Evidence.HEAD_OR_PARTS_ARE_ARGUMENTS
     return _Evidence.OTHER
 
 
-def _is_data(element: Element, reason: _Evidence, changes: Changes) -> bool:
-    """Return whether an element is a plain value, such as a voter, in a set that is no network."""
-    if (
-        message_fields(element.value)
-        or isinstance(element.value, Record)
-        or element in changes.heads
-    ):
+def _is_data(element: Element, reason: _Evidence, step: Step, changes: Changes) -> bool:
+    """Return whether an element is a lease in a slot, say, or a voter in a set."""
+    place, fields = element.place, message_fields(element.value)
+    if place in changes.slots:
+        return named_recipient(fields) is None and not is_named_receipt(step.action)
+    if fields or element in changes.heads:
         return False
-    place = element.place
     is_on_link = len(place.keys) > 1
     return (reason is _Evidence.OTHER and not is_on_link) or place.collection != place.field
+
+
+def _may_choose_loss(value: Value) -> bool:
+    """Return whether an argument or a choice may be the one in `deliver(m, lost)`."""
+    return isinstance(value, bool) or is_named_drop(str(value) if is_identifier(value) else None)
+
+
+def _cleared_fields(module: Module, action: str) -> set[str]:
+    """Return the fields in which an action may empty a list or a set without reading it."""
+    fields: set[str] = set()
+    for node in walk_with_callees(*module.action(action).function.body):
+        match node:
+            case Assign(
+                FieldPlace(name) | KeyPlace(FieldPlace(name)), ListLiteral(()) | SetLiteral(())
+            ):
+                fields.add(name)
+            case For():  # It may handle each message first.
+                return set()
+            case _:
+                pass
+    return fields
 
 
 def _has_effect(changes: Changes) -> bool:
@@ -275,7 +317,7 @@ def _is_same_message(old: Element, new: Element) -> bool:
     """Return whether a message has only moved on its way, or one of its numbers has changed."""
     before, after = message_fields(old.value), message_fields(new.value)
     if old.value == new.value:
-        return old.place.collection != new.place.collection and named_recipient(after) is not None
+        return named_recipient(after) is not None
     differing = [name for name in after if before.get(name) != after[name]]
     return (
         old.place == new.place

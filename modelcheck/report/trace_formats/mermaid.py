@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from textwrap import wrap
 from typing import Final
@@ -40,9 +41,12 @@ def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
     if hint := lanes.lane_hint(module, trace, actors):
         rows.append(f"%% {hint}")
+    arrows: defaultdict[int | None, list[str]] = defaultdict(list)
+    for message in messages:
+        arrows[message.taken].append(_message_arrow(message))
     for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
         if step.action is not None:
-            rows += [_message_arrow(message) for message in messages if message.taken == number]
+            rows += arrows[number]
             lane = len(participants) if actor is None else participants.index(actor)
             label = _wrap(step_text(module, number, step), _STEP_WIDTH)
             rows.append(f"Note over p{lane}: {label}")
@@ -65,7 +69,7 @@ def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     if selected.loop is not None:
         stutters = _note_over_all_lanes(names, "the last state stutters forever")
         rows.append("end" if selected.loop < trace.depth else stutters)
-    rows += [_message_arrow(message) for message in messages if message.taken is None]
+    rows += arrows[None]
     rows.append(_note_over_all_lanes(names, f"{selected.status}: {selected.sentence}"))
     return _diagram_source(title or selected.title, rows)
 

@@ -230,3 +230,411 @@ def test_a_diagram_shows_what_happened_in_some_styles(style):
 @pytest.mark.parametrize("style", STYLES, ids=", ".join)
 def test_a_diagram_shows_what_happened_in_every_style(style):
     check_style(style, STYLES.index(style))
+
+
+# --- Styles that invite a false arrow or a wrong lane.
+
+TRAPS = """
+from dataclasses import dataclass
+from typing import Literal
+
+from modelcheck import *
+
+Id = Literal[0, 1]
+
+
+class Node(Ordered, size=3): ...
+
+
+@dataclass(frozen=True)
+class Message:
+    kind: str
+    src: int
+    dst: int
+
+
+class ClientsAndServers(Spec):
+    net: set[Message] = set()
+    waiting: list[bool] = [False, False]
+    served: list[int] = [0, 0]
+
+    @action
+    def request(self, client: Id, server: Id):
+        require(not self.waiting[client])
+        self.waiting[client] = True
+        self.net.add(Message("get", client, server))
+
+    @action
+    def receive(self, m: Message):
+        require(m in self.net)
+        self.net.remove(m)
+        if m.kind == "get":
+            self.served[m.dst] += 1
+            self.net.add(Message("ok", m.dst, m.src))
+        else:
+            self.waiting[m.dst] = False
+
+
+@dataclass(frozen=True)
+class Packet:
+    src: Node
+    dst: Node
+    n: int
+
+
+class Base(Spec):
+    net: set[Packet] = set()
+    sent: dict[Node, int] = {n: 0 for n in Node}
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, a: Node, b: Node):
+        require(a != b and len(self.net) < 2)
+        self.sent[a] += 1
+        self.net.add(Packet(a, b, self.sent[a]))
+
+
+class LossByChoice(Base):
+    @action
+    def deliver(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        if oneof(bool):
+            self.got[m.dst] += 1
+
+
+class LossByArgument(Base):
+    @action
+    def deliver(self, m: Packet, lost: bool):
+        require(m in self.net)
+        self.net.remove(m)
+        if not lost:
+            self.got[m.dst] += 1
+
+
+class CountedLoss(Base):
+    losses: int = 0
+
+    @action
+    def vanish(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.losses += 1
+
+
+class Inboxes(Spec):
+    inbox: dict[Node, list[Packet]] = {n: [] for n in Node}
+    sent: dict[Node, int] = {n: 0 for n in Node}
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, a: Node, b: Node):
+        require(a != b and not any(self.inbox.values()))
+        self.sent[a] += 1
+        self.inbox[b].append(Packet(a, b, self.sent[a]))
+
+
+class PowerOff(Inboxes):
+    @action
+    def power_off(self, n: Node):
+        require(self.inbox[n])
+        self.inbox[n] = []
+        self.sent[n] += 10
+
+
+class OnCrash(Inboxes):
+    @action
+    def on_crash(self, n: Node):
+        require(self.inbox[n])
+        self.inbox[n].clear()
+        self.sent[n] += 10
+
+
+class Relay(Spec):
+    inbox: dict[int, list[Message]] = {0: [], 1: [], 2: []}
+    got: list[int] = [0, 0, 0]
+
+    @action
+    def send(self):
+        require(not any(self.inbox.values()))
+        self.inbox[1].append(Message("data", 0, 2))
+
+    @action
+    def receive(self, node: Literal[0, 1, 2]):
+        require(self.inbox[node])
+        m = self.inbox[node].pop(0)
+        if m.dst == node:
+            self.got[node] += 1
+        else:
+            self.inbox[node + 1].append(m)
+
+
+class Batch(Spec):
+    inbox: dict[Node, list[Packet]] = {n: [] for n in Node}
+    sent: dict[Node, int] = {n: 0 for n in Node}
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, a: Node):
+        require(not any(self.inbox.values()))
+        self.sent[a] += 1
+        for b in Node:
+            self.inbox[b].append(Packet(a, b, self.sent[a]))
+
+    @action
+    def deliver_all(self):
+        require(any(self.inbox.values()))
+        for n in Node:
+            for m in self.inbox[n]:
+                self.got[n] += m.n
+            self.inbox[n] = []
+
+
+@dataclass(frozen=True)
+class Write:
+    key: int
+    value: int
+
+
+class DataTable(Spec):
+    queue: list[Write] = []
+    store: dict[int, int] = {0: 0, 1: 0}
+    count: list[int] = [0, 0]
+
+    @action
+    def put(self, client: Id, key: Id):
+        require(not self.queue)
+        self.count[client] += 1
+        self.queue.append(Write(key, self.count[client] + 10 * client))
+
+    @action
+    def apply(self):
+        require(self.queue)
+        w = self.queue.pop(0)
+        self.store[w.key] = w.value
+
+
+@dataclass(frozen=True)
+class Lease:
+    owner: Node
+    epoch: int
+
+
+class SharedLock(Spec):
+    lease: Lease | None = None
+    epoch: int = 0
+    seen: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def acquire(self, n: Node):
+        require(self.lease is None)
+        self.epoch += 1
+        self.lease = Lease(n, self.epoch)
+
+    @action
+    def revoke(self, n: Node):
+        require(self.lease is not None)
+        self.lease = None
+        self.seen[n] += 1
+
+
+class Pool(Spec):
+    free: list[int] = [7]
+    held: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def acquire(self, n: Node):
+        require(self.free)
+        self.held[n] = self.free.pop()
+
+    @action
+    def release(self, n: Node):
+        require(self.held[n])
+        self.free.append(self.held[n])
+        self.held[n] = 0
+
+
+class Waiters(Spec):
+    waiters: list[int] = []
+    pc: list[str] = ["run", "run", "run"]
+
+    @action
+    def wait(self, t: Literal[0, 1, 2]):
+        require(self.pc[t] == "run" and len(self.waiters) < 2)
+        self.pc[t] = "wait"
+        self.waiters.append(t)
+
+    @action
+    def notify(self, t: Literal[0, 1, 2]):
+        require(self.pc[t] == "run" and self.waiters)
+        self.pc[self.waiters.pop(0)] = "run"
+
+
+class Retransmission(Spec):
+    net: set[Packet] = set()
+    unacked: dict[Node, set[Packet]] = {n: set() for n in Node}
+    count: int = 0
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, a: Node, b: Node):
+        require(a != b and not any(self.unacked.values()))
+        self.count += 1
+        self.unacked[a].add(Packet(a, b, self.count))
+
+    @action
+    def transmit(self, a: Node, m: Packet):
+        require(m in self.unacked[a]); require(m not in self.net)
+        self.net.add(m)
+
+    @action
+    def deliver(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.got[m.dst] += 1
+
+
+@dataclass(frozen=True)
+class Row:
+    value: int
+
+
+class RecordTable(DataTable):
+    rows: dict[int, Row] = {0: Row(0), 1: Row(0)}
+
+    @action
+    def apply(self):
+        require(self.queue)
+        w = self.queue.pop(0)
+        self.rows[w.key] = Row(w.value)
+
+
+@dataclass(frozen=True)
+class Note:
+    text: str
+
+
+class Overwritten(Spec):
+    slot: Note | None = None
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def post(self, n: Node, text: Literal["a", "b"]):
+        self.slot = Note(text)
+
+    @action
+    def receive(self, n: Node):
+        require(self.slot is not None)
+        self.slot = None
+        self.got[n] += 1
+
+
+@dataclass(frozen=True)
+class Ping:
+    to: Node
+    term: int
+
+
+class DeadMessages(Spec):
+    net: set[Ping] = set()
+    term: int = 0
+    got: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def multicast(self, node: Node):
+        self.net |= {Ping(n, self.term) for n in Node}
+
+    @action
+    def receive(self, m: Ping):
+        require(m in self.net)
+        self.net.remove(m)
+        self.got[m.to] += 1
+        self.term += 1
+        self.net = {m for m in self.net if m.term >= self.term}
+"""
+
+SEND = "send(Node1, Node2)"
+PACKET = "Packet(Node1, Node2, 1)"
+
+
+def diagram(name, keys):
+    """Return the lane of each step, and the arrows as `sender@step -> recipient@step`."""
+    Path("traps.py").write_text(TRAPS, encoding="utf-8")
+    stepper = load_stepper(f"traps.py::{name}")
+    followed = stepper.follow(["init", *keys])
+    assert not followed.dropped, followed.reason
+    view = plain_trace_view(stepper.module, stepper.spec.loaded.sources, followed.position.trace)
+    names = [lane.name for lane in view.lanes]
+    arrows = [
+        f"{names[x.source]}@{x.sent} {'-x' if x.is_lost else '->'} {names[x.target]}@{x.taken}"
+        for x in view.messages
+        if x.taken
+    ]
+    return [names[step.lane] for step in view.steps[1:]], arrows
+
+
+@pytest.mark.parametrize(
+    ("name", "choice"), [("LossByChoice", ")[{}]"), ("LossByArgument", ", {})")]
+)
+def test_a_message_that_deliver_chooses_to_lose_is_not_received(name, choice):
+    first, second = ("True", "False") if name == "LossByChoice" else ("False", "True")
+    received = f"deliver({PACKET}{choice.format(first)}"
+    lost = f"deliver(Packet(Node1, Node2, 2){choice.format(second)}"
+    assert diagram(name, [SEND, received, SEND, lost])[1] == ["Node1@1 -> Node2@2"]
+
+
+def test_a_step_that_counts_a_loss_loses_its_message():
+    assert diagram("CountedLoss", [SEND, f"vanish({PACKET})"])[1] == ["Node1@1 -x Node2@2"]
+
+
+@pytest.mark.parametrize(("name", "action"), [("PowerOff", "power_off"), ("OnCrash", "on_crash")])
+def test_clearing_an_inbox_with_one_message_is_no_receipt(name, action):
+    assert diagram(name, [SEND, f"{action}(Node2)"]) == (["Node1", "Node2"], [])
+
+
+def test_a_server_does_not_share_the_lane_of_the_client_with_its_number():
+    keys = ["request(0, 0)", 'receive(Message("get", 0, 0))', 'receive(Message("ok", 0, 0))']
+    _, arrows = diagram("ClientsAndServers", keys)
+    assert arrows == ["client 0@1 -> node 0@2", "node 0@2 -> client 0@3"]
+
+
+def test_a_relay_is_not_the_recipient_of_what_it_forwards():
+    lanes, arrows = diagram("Relay", ["send()", "receive(1)", "receive(2)"])
+    assert (lanes, arrows) == (["node 0", "node 1", "node 2"], ["node 0@1 -> node 2@3"])
+
+
+def test_a_sender_that_transmits_from_its_buffer_receives_nothing():
+    keys = [SEND, f"transmit(Node1, {PACKET})", f"deliver({PACKET})"]
+    assert diagram("Retransmission", keys) == (["Node1", "Node1", "Node2"], ["Node1@2 -> Node2@3"])
+
+
+def test_a_round_of_all_nodes_is_in_the_lane_of_none():
+    assert diagram("Batch", ["send(Node1)", "deliver_all()"]) == (["Node1", "others"], [])
+
+
+def test_the_key_of_a_table_of_records_is_not_a_node():
+    assert diagram("RecordTable", ["put(0, 1)", "apply()"])[0] == ["client 0", "others"]
+
+
+@pytest.mark.parametrize(
+    ("name", "keys"),
+    [
+        ("SharedLock", ["acquire(Node1)", "revoke(Node2)"]),
+        ("Pool", ["acquire(Node1)", "release(Node1)", "acquire(Node2)"]),
+        ("Waiters", ["wait(0)", "notify(1)"]),
+    ],
+)
+def test_shared_data_has_no_arrow(name, keys):
+    assert diagram(name, keys)[1] == []
+
+
+def test_an_overwritten_message_is_not_received_in_place_of_an_equal_one():
+    overwritten = ['post(Node1, "a")', 'post(Node1, "b")', "receive(Node3)"]
+    _, arrows = diagram("Overwritten", [*overwritten, 'post(Node2, "a")', "receive(Node3)"])
+    assert arrows == ["Node2@4 -> Node3@5"]
+
+
+@pytest.mark.parametrize("recipient", ["Node1", "Node2"])
+def test_a_step_receives_its_own_message_and_not_the_dead_ones_that_it_discards(recipient):
+    found = diagram("DeadMessages", ["multicast(Node1)", f"receive(Ping({recipient}, 0))"])
+    assert found == (["Node1", recipient], [f"Node1@1 -> {recipient}@2"])
