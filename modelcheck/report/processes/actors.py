@@ -145,7 +145,8 @@ class ActorInference:
         self._authors: dict[Element, Value] = {}
         """The node that has last added each element, up to the step that is being attributed."""
         for _ in range(_ROUNDS):
-            self.ends, self._authors = [], {}
+            self.ends.clear()
+            self._authors.clear()
             for step, change in zip(self.evidence, changes, strict=True):
                 ends = self._attribute(step)
                 self.ends.append(ends)

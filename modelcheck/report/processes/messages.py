@@ -76,7 +76,7 @@ def infer_arrows(attribution: Attribution) -> list[Arrow]:
     emptied = {x.place.collection for changes in attribution.changes for x in changes.removed}
     read = [*_read_arrows(attribution, emptied)]
     seen = {(arrow.value, arrow.sent, arrow.target) for arrow in read}
-    # Where elements stay for ever, nothing shows that one is still on its way.
+    # Where elements stay forever, nothing shows that one is still on its way.
     consumed = emptied | links
     arrows = [
         arrow
