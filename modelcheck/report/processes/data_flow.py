@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
+from functools import cache
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.expr import FieldRead
@@ -177,11 +178,16 @@ class _History:
             for name, values in self._values.items()
         }
         self._changes: dict[Location, list[int]] = {}
+        self._member_changes = cache(self._index_members)
 
     def value(self, location: Location, step: int) -> Value | Absent:
         return location.value_in(self._values[location.field][step])
 
     def changes(self, location: Location) -> list[int]:
+        if location.member is not None:
+            index = self._member_changes(Location(location.field, location.path))
+            if index is not None:
+                return index.get(location.member.element, [])
         changes = self._changes.get(location)
         if changes is None:
             steps = self.field_changes[location.field]
@@ -189,3 +195,17 @@ class _History:
             changes = [step for n, step in enumerate(steps) if values[n] != values[n + 1]]
             self._changes[location] = changes
         return changes
+
+    def _index_members(self, place: Location) -> dict[Value, list[int]] | None:
+        """Return the steps that add or remove each element, if `place` is always a set or a list.
+
+        A long trace may test a new message in every step, so one pass serves all of them.
+        """
+        index: defaultdict[Value, list[int]] = defaultdict(list)
+        for step in self.field_changes[place.field]:
+            old, new = self.value(place, step - 1), self.value(place, step)
+            if not (isinstance(old, (frozenset, tuple)) and isinstance(new, (frozenset, tuple))):
+                return None
+            for element in {*old} ^ {*new}:
+                index[element].append(step)
+        return index
