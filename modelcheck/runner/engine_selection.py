@@ -22,7 +22,7 @@ from modelcheck.limits import (
     stop_reason,
 )
 from modelcheck.runner.errors import NoNativeEngine
-from modelcheck.runner.progress_log import announce_python_tier
+from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import (
     Advice,
@@ -388,10 +388,7 @@ def _search_in_python(
 ) -> Result:
     from modelcheck.runner.drivers.python import explore  # slow to load
 
-    workers = engine_options.workers
-    if observer is not None and workers is not None and workers > 1:
-        note = f"using 1 of {workers} workers, because the Python engine runs on one core"
-        observer(Progress(0, 0, 0, 0, 0.0, note))
+    announce_one_worker(engine_options.workers, observer)
     return explore(spec.program, remaining(), observer)
 
 

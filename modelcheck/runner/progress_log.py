@@ -77,3 +77,10 @@ class ProgressLog:
             self._buffer.seek(0)
             self._buffer.truncate()
             self._write(text)
+
+
+def announce_one_worker(requested: int | None, observer: ProgressObserver | None) -> None:
+    """Report to `observer` that the Python engine ignores `--workers`, if that asks for several."""
+    if observer is not None and requested is not None and requested > 1:
+        note = f"using 1 of {requested} workers, because the Python engine runs on one core"
+        observer(Progress(0, 0, 0, 0, 0.0, note))

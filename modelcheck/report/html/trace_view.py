@@ -226,19 +226,26 @@ class _ViewBuilder:
         actor, place, inference = self._actors[number], path.place, self._attribution.inference
         if actor is None or not self._interaction.messages:
             return False
-        is_channel = Location(place.field, path.path).collection in inference.channels
         owner = inference.aliases.get(place.field, place.field)
-        return not is_channel and actor.name in {place.column, owner}
+        return actor.name in {place.column, owner}
+
+    def _is_drawn(self, path: CellPath) -> bool:
+        """Return whether a cell holds messages, whose arrows show how it changes."""
+        name = Location(path.place.field, path.path).collection
+        return bool(self._interaction.messages) and name in self._attribution.inference.channels
 
     def _changes(self, number: int, resumed: Instance | None) -> list[tuple[str, str]]:
         """Return the field and text of each change that may label step `number`."""
         module, steps, paths, cells = self._module, self._trace.steps, self._paths, self._cells
         old_cells, new_cells = cells[number - 1] if number else (), cells[number]
         labelled = [  # A reset to the initial value says little about a cycle.
-            path.place.is_read
-            or bool(module.processes)
-            or self._is_own_state(path, number)
-            or (path.place.field in self._context.cycling and cell != initial)
+            not self._is_drawn(path)
+            and (
+                path.place.is_read
+                or bool(module.processes)
+                or self._is_own_state(path, number)
+                or (path.place.field in self._context.cycling and cell != initial)
+            )
             for path, cell, initial in zip(paths, new_cells, cells[0], strict=False)
         ]
         old, new = steps[max(number - 1, 0)].state, steps[number].state

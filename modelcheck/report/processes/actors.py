@@ -140,6 +140,7 @@ class ActorInference:
         self.recipient_slots: Collection[Slot] = ()
         self.aliases: Mapping[Value, Value] = {}
         self._field_owners: Mapping[str, Value] = {}
+        self._acting: set[Value] = set()
         self._event_parameters = _event_parameters(trace)
         self.ends: list[Ends] = []
         self._authors: dict[Element, Value] = {}
@@ -235,6 +236,7 @@ class ActorInference:
         matching = {key for table, key in entries & step.changed}
         owners = step.keys(self.tables)
         flagged = only_value((step.members & {*slots.values()}) - senders)
+        named = {value for value in slots.values() if _type(value) in self._sorts}
         is_own = default in senders and flagged is None and self._takes_own(step, default)
         return _first(
             default if is_own or default in owners else None,
@@ -247,6 +249,7 @@ class ActorInference:
             flagged,
             only_value(self.recipient(x.element, only_value(senders)) for x in step.taken),
             self._by_convention(step),
+            None if step.changed else only_value(named - senders),  # a server that only answers
         )
 
     def _may_be_recipient(self, slot: Slot) -> bool:
@@ -348,7 +351,9 @@ class ActorInference:
     def _sender(self, step: StepEvidence, actor: Value) -> Value:
         """Return the node that sends the messages of a step, which may change several nodes."""
         owners = {key for table, key in step.overwritten if table in self.tables}
-        owners = (owners | (step.objects & self._objects)) - {None}
+        # An object that never acts alone is only the data of the node that changes it.
+        objects = step.objects & (self._objects if step.declared else self._acting)
+        owners = (owners | objects) - {None}
         owners = {self.aliases.get(owner, owner) for owner in owners}
         if owners <= {actor}:
             return actor
@@ -432,6 +437,7 @@ class ActorInference:
             for table, key in step.overwritten
             if key is not None and table.partition(".")[0] not in self._objects
         ]
+        self._acting = self._objects & {ends.actor for ends in self.ends}
         refuted = {table for table, _ in owned} - {table for table, is_own in owned if is_own}
         self.tables = (self._likely_tables - refuted) | {*_unanimous(owned)}
         self._field_owners = _unanimous(

@@ -108,7 +108,7 @@ class _Differ:
                 new.names,
             ):
                 return [*zip(map(Selector, names), old.values, new.values, strict=True)]
-            case val.MapValue(), val.MapValue():
+            case val.MapValue(), val.MapValue() if not (_is_bag(old) and _is_bag(new)):
                 keys = dict.fromkeys((*old, *new))
                 return [(key, _entry(old, key), _entry(new, key)) for key in keys]
             case Absent(), val.MapValue():  # an inner `defaultdict`
@@ -136,6 +136,14 @@ def _as_list(value: Value | Absent) -> Value | Absent:
     return value
 
 
+def _is_bag(mapping: val.MapValue) -> bool:
+    """Return whether a dict counts the copies of records.  A plain tuple is more likely a link."""
+    return all(
+        isinstance(key, val.Record) and not val.is_tuple(key.type_name) and type(count) is int
+        for key, count in mapping.items
+    )
+
+
 def _is_replaced(old: Value | Absent, new: Value | Absent) -> bool:
     return isinstance(old, val.Record) != isinstance(new, val.Record)
 
@@ -160,6 +168,8 @@ def _elements(value: Value | Absent) -> Counter[Value]:
             return Counter(val.sorted_canonically(value))
         case val.BagValue(counts):
             return Counter(dict(counts))
+        case val.MapValue(items) if _is_bag(value):
+            return Counter({key: count for key, count in items if isinstance(count, int)})
         case val.Record():
             return Counter([value])
         case _:

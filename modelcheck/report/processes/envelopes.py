@@ -128,6 +128,7 @@ def _kind_field(fields: Mapping[str, Value]) -> str | None:
     """Return the field that is named like a kind, or else the first word in a tuple."""
     words = [name for name, value in fields.items() if isinstance(value, (str, Atom))]
     named = [name for name in words if _KIND.fullmatch(name)]
+    named += [name for name in _BODIES if isinstance(fields.get(name), str) and len(fields) == 1]
     return next(iter(named or filter(str.isdecimal, words[:1])), None)
 
 

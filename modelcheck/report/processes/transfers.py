@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum
 from functools import cache, partial
 from typing import TYPE_CHECKING, Final
@@ -221,8 +221,9 @@ class _Tracker:
             return False
         if not self._module.has_bodies:
             return count == 1
-        if place.field in self._cleared(action):
-            return False
+        if place.field in self._cleared(action):  # unless this step takes the head instead
+            head = replace(place, path=(*place.path, 0))
+            return count == 1 and head in self._facts[number].execution.reads
         if count > 1:
             return self._tests(number, element)
         read = (location.collection for location in self._facts[number].execution.reads)

@@ -34,7 +34,7 @@ from modelcheck.runner import engine_selection
 from modelcheck.runner.cross_check import cross_check
 from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.hunt.stuttering import FairStuttering
-from modelcheck.runner.progress_log import announce_python_tier
+from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.slowdown import Effect, Slowdown
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Result, Violated
@@ -343,6 +343,7 @@ def run_hunt(
         return replace(result, method=verdicts.Method.HUNT, seed=seed)
     if isinstance(hunt.runner, PythonJobs):
         announce_python_tier(spec, observer, hunt.obstacles, is_exhaustive=False)
+        announce_one_worker(requested, observer)
     else:
         deadline.report_workers(hunt.runner.workers, requested)
 

@@ -551,6 +551,80 @@ class DeadMessages(Spec):
         self.got[m.to] += 1
         self.term += 1
         self.net = {m for m in self.net if m.term >= self.term}
+
+
+class Store(Ordered, size=2): ...
+
+
+@dataclass(frozen=True)
+class Call:
+    caller: Node
+    store: Store
+
+
+class CountedCalls(Spec):
+    calls: dict[Call, int] = {}
+    version: dict[Store, int] = {s: 0 for s in Store}
+
+    @action
+    def write(self, store: Store):
+        self.version[store] += 1
+
+    @action
+    def call(self, node: Node, store: Store):
+        self.calls[Call(node, store)] = self.calls.get(Call(node, store), 0) + 1
+
+    @action
+    def serve(self, call: Call):
+        require(self.calls.get(call, 0) > 0)
+        self.calls[call] -= 1
+
+
+@dataclass
+class Tree:
+    size: int = 0
+
+
+class DataObject(Spec):
+    mailbox: dict[Node, list[Call]] = {n: [] for n in Node}
+    tree: Tree = Tree()
+    seen: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def create(self, node: Node, server: Node):
+        self.seen[node] += 1
+        self.mailbox[server].append(Call(node, min(Store)))
+
+    @action
+    def serve(self, server: Node):
+        require(len(self.mailbox[server]) > 0)
+        call = self.mailbox[server].pop(0)
+        self.tree.size += 1
+        self.mailbox[call.caller].append(Call(server, call.store))
+
+    @action
+    def receive(self, node: Node):
+        require(len(self.mailbox[node]) > 0)
+        self.mailbox[node].pop(0)
+        self.seen[node] += 1
+
+
+class TakesOrClears(Spec):
+    replies: list[Call] = []
+    is_broken: bool = False
+    last: Node | None = None
+
+    @action(by="server")
+    def reply(self):
+        self.replies.append(Call(min(Node), min(Store)))
+
+    @action(by="client")
+    def read(self):
+        if self.is_broken:
+            self.replies = []
+        else:
+            require(len(self.replies) > 0)
+            self.last = self.replies.pop(0).caller
 """
 
 SEND = "send(Node1, Node2)"
@@ -638,3 +712,17 @@ def test_an_overwritten_message_is_not_received_in_place_of_an_equal_one():
 def test_a_step_receives_its_own_message_and_not_the_dead_ones_that_it_discards(recipient):
     found = diagram("DeadMessages", ["multicast(Node1)", f"receive(Ping({recipient}, 0))"])
     assert found == (["Node1", recipient], [f"Node1@1 -> {recipient}@2"])
+
+
+def test_a_server_that_changes_nothing_takes_its_call_from_a_dict_of_counts():
+    keys = ["write(Store1)", "call(Node1, Store2)", "serve(Call(Node1, Store2))"]
+    assert diagram("CountedCalls", keys) == (["Store1", "Node1", "Store2"], ["Node1@2 -> Store2@3"])
+
+
+def test_the_data_object_of_a_node_sends_nothing_itself():
+    _, arrows = diagram("DataObject", ["create(Node1, Node2)", "serve(Node2)", "receive(Node1)"])
+    assert arrows == ["Node1@1 -> Node2@2", "Node2@2 -> Node1@3"]
+
+
+def test_a_step_takes_the_head_of_a_queue_that_its_action_could_also_clear():
+    assert diagram("TakesOrClears", ["reply()", "read()"])[1] == ["server@1 -> client@2"]
