@@ -132,6 +132,9 @@ class ActorInference:
             for step in self.evidence
             if step.objects or step.overwritten
         )
+        self._keyed_actions = {
+            x.step.action for x in self.evidence if any(key is not None for _, key in x.changed)
+        }
         self._slot_tables = _unanimous(self._slot_votes())
         data = {table for slot, table in self._slot_tables if _DATA_KEY.fullmatch(str(slot[1]))}
         self._likely_tables = {*self._tables_of_objects(next(reversed(trace.states), ()))} - data
@@ -140,6 +143,8 @@ class ActorInference:
         self.recipient_slots: Collection[Slot] = ()
         self.aliases: Mapping[Value, Value] = {}
         self._field_owners: Mapping[str, Value] = {}
+        self._keepers: Mapping[str, Value] = {}
+        """The one node that keeps each table about the others, such as a leader's progress."""
         self._acting: set[Value] = set()
         self._event_parameters = _event_parameters(trace)
         self.ends: list[Ends] = []
@@ -295,6 +300,10 @@ class ActorInference:
         if (exchange := self.exchange(step)) is not None:
             return exchange[1]
         if default is not None:
+            keyed = (table for table, key in step.changed if key is not None)
+            keepers = {self._keepers.get(table) for table in keyed}
+            if None not in keepers and (keeper := only_value(keepers)) is not None:
+                return keeper
             if step.changes_entry_of(default):
                 return default
             if any(_named_recipient(element) == default for element in step.sent):
@@ -339,7 +348,7 @@ class ActorInference:
         """Return a node by the weakest evidence: events, the action's name, and plain fields."""
         action, arguments = step.step.action or "", step.step.arguments
         is_fault = step.is_fault or is_named_drop(action)
-        is_plain = not is_fault and all(key is None for _, key in step.changed)
+        is_plain = not is_fault and step.step.action not in self._keyed_actions
         return _first(
             only_value(event.process for event in step.step.events or ()),
             *(value for name, value in arguments[:1] if name in self._event_parameters),
@@ -437,6 +446,14 @@ class ActorInference:
             for table, key in step.overwritten
             if key is not None and table.partition(".")[0] not in self._objects
         ]
+        self._keepers = _unanimous(
+            (table, None if (table, ends.receiver) in step.changed else ends.receiver)
+            for step, ends in steps
+            if step.taken
+            for table, key in step.overwritten
+            if key in {self.ends[x.sent].sender for x in step.taken} - {None}
+            or key == ends.receiver
+        )
         self._acting = self._objects & {ends.actor for ends in self.ends}
         refuted = {table for table, _ in owned} - {table for table, is_own in owned if is_own}
         self.tables = (self._likely_tables - refuted) | {*_unanimous(owned)}

@@ -609,6 +609,27 @@ class DataObject(Spec):
         self.seen[node] += 1
 
 
+class LeadersTable(Spec):
+    net: set[Message] = set()
+    matched: list[int] = [0, 0]
+    log: list[int] = [0, 0]
+
+    @action
+    def acknowledge(self, node: Id):
+        self.log[node] += 1
+        self.net.add(Message("ack", node, 0))
+
+    @action
+    def receive(self, m: Message):
+        require(m in self.net)
+        self.net.remove(m)
+        self.matched[m.src] += 1
+
+    @action
+    def forget(self, node: Id):
+        self.matched[node] = 0
+
+
 class TakesOrClears(Spec):
     replies: list[Call] = []
     is_broken: bool = False
@@ -726,3 +747,8 @@ def test_the_data_object_of_a_node_sends_nothing_itself():
 
 def test_a_step_takes_the_head_of_a_queue_that_its_action_could_also_clear():
     assert diagram("TakesOrClears", ["reply()", "read()"])[1] == ["server@1 -> client@2"]
+
+
+def test_a_step_that_changes_the_leaders_table_of_followers_is_the_leaders():
+    keys = ["acknowledge(1)", 'receive(Message("ack", 1, 0))', "forget(1)"]
+    assert diagram("LeadersTable", keys)[0] == ["node 1", "node 0", "node 0"]
