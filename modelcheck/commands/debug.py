@@ -6,6 +6,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
 from operator import attrgetter
+from types import MethodType
 from typing import TYPE_CHECKING
 
 from modelcheck.crosscheck.instance import Call, LiveModule, Move, Pick, Undecidable
@@ -13,7 +14,7 @@ from modelcheck.crosscheck.values import OPAQUE, Reader
 from modelcheck.engines.model import INIT_ACTION
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.value_conversion import to_value
-from modelcheck.engines.replay import RejectedStep
+from modelcheck.engines.replay import RejectedStep, replay_transitions
 from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import processes_of
 from modelcheck.lang.sorts import Sort, element_at
@@ -21,6 +22,8 @@ from modelcheck.logs.events import ANY
 from modelcheck.runner.cross_check import live_state, silenced, spec_file, to_move
 from modelcheck.runner.drivers.cross_check_views import to_plain
 from modelcheck.runner.errors import NoSuchStep, NothingToDebug
+from modelcheck.runner.spec_loading import path_model
+from modelcheck.semantics.trace import Trace, binding_values
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 from modelcheck.traces.debugger_setup import DebugCall, prepare_claim, prepare_step
@@ -59,6 +62,8 @@ def prepare_breakpoint(loaded: LoadedTrace, number: int | None) -> Breakpoint:
         raise ConfigError(NoSuchStep(chosen, last))
     program = loaded.spec.program
     claim = loaded.raiser if chosen == last else None
+    if loaded.spec.has_path_states:
+        return Breakpoint(chosen, claim, _prepare_on_path(loaded, chosen, claim))
     if claim is None:
         entry = prepare_step(program, loaded.trace, chosen)
     else:
@@ -68,6 +73,35 @@ def prepare_breakpoint(loaded: LoadedTrace, number: int | None) -> Breakpoint:
         with suppress(Undecidable), silenced():
             entry = _prepare_on_generators(loaded, chosen, claim)
     return Breakpoint(chosen, claim, entry)
+
+
+def _prepare_on_path(
+    loaded: LoadedTrace, number: int, claim: str | None
+) -> DebugCall | RejectedStep:
+    """Prepare a step, or a claim after it, on an instance that has taken the earlier steps."""
+    from modelcheck.engines.python.paths.runs import Move as PathMove  # loads asyncio
+
+    model = path_model(loaded.spec)
+    transitions = replay_transitions(model, Trace(loaded.trace.steps[: number + 1]))
+    if isinstance(transitions, RejectedStep):
+        return transitions
+    path = transitions[-1].target.path
+    with model.activate():
+        run = model.run(path if claim else path[:-1])
+    if claim is None:
+        method, arguments = run.begin(path[-1] if path else PathMove(INIT_ACTION))
+    else:
+        method, wanted = model.description.methods[claim], binding_values(loaded.binding)
+        bindings = (objects or [] for _, objects in model.bindings(run, method))
+        show = run.display().value
+        arguments = next((row for row in bindings if (*map(show, row),) == wanted), [])
+
+    def state() -> State | None:
+        shown = run.display().state()
+        return shown if len(shown) == len(model.signature.fields) else None
+
+    bound = MethodType(method.function, run.owner(method))
+    return DebugCall(run.instance, bound, tuple(arguments), run.context, state)
 
 
 def _prepare_on_generators(loaded: LoadedTrace, number: int, claim: str | None) -> DebugCall:

@@ -41,6 +41,8 @@ class CompileOptions:
     # --- The Python tier: see `runner.spec_loading.restarted`.
     graph_cause: Diagnostic | None = None
     """The rejection because of which the Python tier stores states as object graphs."""
+    path_cause: Diagnostic | None = None
+    """The rejection because of which states are paths, and are not stored at all."""
     copied_fields: frozenset[str] | None = frozenset()
     """The fields for which the Python tier copies the members of a default such as `list(NODES)`.
 

@@ -22,8 +22,10 @@ from modelcheck.components.links import FairLossLinks, FifoLinks, PeerLinks, Per
 from modelcheck.lang.deferred_exports import deferred_exports
 
 _SYNC = ("Condition", "Event", "Lock", "Queue", "QueueEmpty", "QueueFull", "Semaphore")
+_EVENT_LOOP = ("EventLoop",)
 
 if TYPE_CHECKING:
+    from modelcheck.components.event_loop import EventLoop as EventLoop
     from modelcheck.components.sync import Condition as Condition
     from modelcheck.components.sync import Event as Event
     from modelcheck.components.sync import Lock as Lock
@@ -32,7 +34,7 @@ if TYPE_CHECKING:
     from modelcheck.components.sync import QueueFull as QueueFull
     from modelcheck.components.sync import Semaphore as Semaphore
 else:
-    __getattr__ = deferred_exports(__name__, {"sync": _SYNC})
+    __getattr__ = deferred_exports(__name__, {"sync": _SYNC, "event_loop": _EVENT_LOOP})
 
 __all__ = [
     "ByzantineFaults",
@@ -45,5 +47,5 @@ __all__ = [
     "PerfectLinks",
 ]
 
-PUBLIC_NAMES = (*__all__, *_SYNC)
+PUBLIC_NAMES = (*__all__, *_SYNC, *_EVENT_LOOP)
 """What can be imported by name.  A new name goes here, since `__all__` is frozen."""

@@ -209,6 +209,8 @@ def _incomplete_diagnostic(
         hint = f"to accept the constraint as a bound, add `within = [{names}]`"
     elif reason is Reason.CROSS_CHECK:
         hint = f"to see where the checker and CPython differ, run `{actual.command}`"
+    elif reason is Reason.MERGED:
+        hint = "no violation was found, and nothing holds with suspended code; test it with `check`"
     why = f"reason {reason.value}"
     if unconfirmed := actual.unreduced.unconfirmed:
         why += f", while replaying a violation of {quote_names(unconfirmed)}"

@@ -273,6 +273,8 @@ def _search_with_and_without_symmetry(
     with run.searching():
         # The memo of liveness results needs both searches to have the same options.
         options, unreduced, was_given_up = search_with_budgets(job, spec.loaded, options, search)
+        # Such a search never finishes, so a manifest can record only its violations.
+        was_given_up |= unreduced.stopped is Reason.MERGED and bool(unreduced.violated)
         is_last = was_given_up or spec.loaded.reasons or unreduced.cutoff is Reason.INTERRUPTED
         if not is_last and needs_orbits(job, module) and native_unavailable_reason() is None:
             postpone_deadline(context.limits.seconds or 0)

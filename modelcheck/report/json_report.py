@@ -195,6 +195,8 @@ def _optional_report_keys(result: Result, declared: ExpectedViolations | None) -
         extras["refinements"] = [*map(_abstract_coverage_json, result.refinement_coverage)]
     if result.liveness_states is not None:
         extras["states_for_runs"] = result.liveness_states
+    if result.has_path_states:
+        extras["path_states"] = True
     if result.safe_depth is not None:
         extras["safe_depth"] = result.safe_depth
     if result.method is verdicts.Method.HUNT:

@@ -19,7 +19,7 @@ _LIMITS: Final = frozenset(
 def add_next_steps(rows: LabeledRows, outcome: Outcome) -> None:
     """Add the rows that follow a simulation without a violation, or a search that a limit ended."""
     result = outcome.result
-    if result.violations:
+    if result.violations or (result.has_path_states and not result.unconfirmed):
         return
     if result.unconfirmed:
         rows.add_wrapped("next", "to see the counterexample, allow the check more time")

@@ -48,6 +48,8 @@ _REASON_TEXTS: Final = {
     Reason.SIMULATION: "simulation is not exhaustive",
     Reason.HUNT: "no violation found, but a hunt is not exhaustive",
     Reason.NOT_HUNTED: "not tested by a hunt",
+    Reason.MERGED: "no violation found, but merged paths may hide one",
+    Reason.NOT_BY_PATHS: "not checked, as the states hold suspended code",
     Reason.ASSUMPTION: "an assumption is false",
     Reason.STOPPED: "stopped at the first violation",
     Reason.EVALUATION: "raises an exception in some state (see `evaluation`)",
@@ -174,6 +176,8 @@ def trace_length_text(outcome: Outcome, trace: Trace) -> str:
     steps = steps_text(trace.depth)
     if note := hunted_text(outcome, trace):
         return f"{steps}{note}"
+    if outcome.result.has_path_states:  # A wrong merge may hide a shorter one.
+        return f"{steps} (shortest found)"
     random = outcome.result.method is Method.SIMULATION or outcome.result.is_refuted
     return f"{steps} (random trace)" if random else f"{steps} (shortest trace)"
 

@@ -60,6 +60,7 @@ class SavedTrace:
     """The step whose state the last step returns to; the last step itself if the trace stutters."""
     all_names: tuple[str, ...] = ()
     """The claims and covers for which the same report has a trace."""
+    has_path_states: bool = False
 
 
 def read_saved_trace(
@@ -119,6 +120,7 @@ def read_saved_trace(
         names.resolve(raiser) if isinstance(raiser, str) else None,
         _validate_loop_index(entry.get("loop"), path, steps),
         tuple(entries),
+        report.get("path_states") is True,
     )
 
 

@@ -67,6 +67,10 @@ def search_and_cross_check(
     Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
     if that is because the spec is outside the compiled subset.
     """
+    if spec.has_path_states:
+        from modelcheck.runner.drivers.paths import search_paths  # seldom needed
+
+        return search_paths(spec, options, observer, is_confirmed=engine_options.cross_check != 0)
     start, budget, searches = time.monotonic(), engine_options.cross_check, list["Searched"]()
     recording = options if budget == 0 else replace(options, on_searched=searches.append)
     found: list[Result] = []

@@ -84,7 +84,8 @@ def variant_status(result: Result, declared: ExpectedViolations) -> ExitStatus:
     """
     verdict, reason, _ = spec_status(result)
     is_complete = result.is_exhaustive_within_constraints and result.cutoff is None
-    if result.method is Method.HUNT:  # It looks only for the declared violations.
+    # A hunt looks only for the declared violations, and a search by paths excludes no others.
+    if result.method is Method.HUNT or result.stopped is Reason.MERGED:
         is_complete = bool(declared.breaks) and not declared.missing
     # An undeclared violation is certain at once; a missing one only after a complete search.
     if not set(declared.found) <= set(declared.breaks):

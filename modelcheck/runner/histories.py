@@ -63,6 +63,8 @@ def with_events(
 
     `numbers` renumbers the steps.
     """
+    if spec.has_path_states:  # The recorders copy states.
+        return trace
     prefix = replace(trace, steps=trace.steps[:allowed])
     if prefix.steps and spec.loaded.module.histories:
         from modelcheck.traces.event_recorder import EventRecorder  # seldom needed
@@ -105,7 +107,7 @@ def explain_trace(spec: PreparedSpec, name: str, binding: Binding, trace: Trace)
 
 def explain_result(spec: PreparedSpec, result: Result, *, hides_witnesses: bool) -> Result:
     """Return a result with explanations, and with the events of the traces that are not hidden."""
-    if result.is_refuted:
+    if result.is_refuted or result.has_path_states:
         return result
     # A parameterized proof refutes a claim in another model.
     parameters = spec.loaded.module.parameters

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import field, replace
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.options import DEFAULT_OPTIONS, CompileOptions
@@ -44,7 +44,8 @@ from modelcheck.source.quoting import did_you_mean, quote_names
 from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
-    from modelcheck.runtime.description import ActionGuards
+    from modelcheck.engines.python.paths.model import PathModel
+    from modelcheck.runtime.description import ActionGuards, SpecDescription
     from modelcheck.semantics.trace import State
 
 _T = TypeVar("_T")
@@ -104,6 +105,11 @@ class PreparedSpec:
         return self.transformed or build_program(self.loaded)
 
     @property
+    def has_path_states(self) -> bool:
+        """Whether its states cannot be copied, so that only `path_model` can run it."""
+        return self.loaded.options.path_cause is not None
+
+    @property
     def warnings(self) -> tuple[Diagnostic, ...]:
         """The warnings of the front end, and those of the Python tier so far."""
         description = self.loaded.description
@@ -125,7 +131,7 @@ class PreparedSpec:
 def build_program(loaded: LoadedSpec) -> Program:
     """Build the Python engine's program for a spec."""
     runtime = None
-    if loaded.description is not None:
+    if loaded.description is not None and loaded.options.path_cause is None:
         from modelcheck.engines.python.tier.system import python_tier
 
         runtime = python_tier(loaded.description, loaded.module)
@@ -140,6 +146,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         loaded.components,
         {name: build_program(abstract) for name, abstract in loaded.abstract.items()},
         runtime,
+        path_cause=loaded.options.path_cause,
         guards=partial(_action_guards, loaded),
         searches={site: partial(_order_error, *search) for site, search in loaded.searches.items()},
         omitted_handlers=loaded.omitted_handlers,
@@ -151,6 +158,13 @@ def build_program(loaded: LoadedSpec) -> Program:
         field_hints=loaded.field_hints,
         argument_hints=loaded.argument_hints,
     )
+
+
+def path_model(spec: PreparedSpec) -> PathModel:
+    """Return the model of a spec that `has_path_states`."""
+    from modelcheck.engines.python.paths.model import PathModel  # seldom needed
+
+    return PathModel(spec.program, cast("SpecDescription", spec.loaded.description))
 
 
 def _user_syntax(file: LoadedFile) -> list[str]:
@@ -331,7 +345,7 @@ def prepare_spec(
         *check_variant_parameters(file.get_spec(spec.name), file),
     ]:
         raise SpecError(*ignored)
-    for part in (loaded, *loaded.abstract.values()):
+    for part in () if options.path_cause else (loaded, *loaded.abstract.values()):
         if part.description is not None and part.module.claims_of_kind(ClaimKind.ASSUME):
             from modelcheck.runner.assumed_defaults import check_assumed_defaults  # start-up time
 
@@ -363,9 +377,9 @@ def _load_for_proof(
 def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
     """Return the options with which to start again after the rejection in `error`.
 
-    They copy the fields whose members a step has changed, or else store object graphs.  Every
-    command that runs the Python tier decides it here.  It has to start from the initial states,
-    because trees have lost the sharing in the states so far.
+    They copy the fields whose members a step has changed, or else store object graphs, or
+    else take paths for states.  Every command that runs the Python tier decides it here.  It has to
+    start from the initial states, because trees have lost the sharing in the states so far.
     Raises: `error` if no other options would help.
     """
     from modelcheck.engines.python.tier import errors as tier_errors  # start-up time
@@ -374,6 +388,9 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
     if isinstance(cause, tier_errors.GlobalMutation) and not cause.sharing_fields <= copied:
         # Only the sharing may have needed graphs.
         return replace(options, copied_fields=copied | cause.sharing_fields, graph_cause=None)
+    is_suspended = isinstance(cause, tier_errors.UnsupportedValue) and cause.has_suspended_code
+    if is_suspended and options.path_cause is None:
+        return replace(options, path_cause=cause, copied_fields=None)
     if options.graph_cause is not None or not tier_errors.graph_may_help(cause):
         raise error
     return replace(options, graph_cause=cause)

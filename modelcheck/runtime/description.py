@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import takewhile
@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from modelcheck.lang.defaults import MemberSharing, find_members, find_sentinels
 from modelcheck.lang.lazy_annotations import raw_annotations
+from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.runtime.caches import CacheMonitor
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.library_counters import LibraryCounters
@@ -311,6 +312,14 @@ class SpecDescription:
         fields = {*self.root.fields, *self.root.components}
         with self.import_scope:
             return find_members(self.root.cls, fields, self.sentinels, self.member_sharing)
+
+    def search_scope(self) -> AbstractContextManager[None]:
+        """Return the import scope, so that each run, which enters it too, swaps no modules.
+
+        A user's `queue.py` must not stay in `sys.modules` while the checker imports its own parts.
+        """
+        imported = (namespace.get("__name__") for namespace in self.namespaces[1:])
+        return self.import_scope if STANDARD_PACKAGES.isdisjoint(imported) else nullcontext()
 
     def order_mask(self, cls: type, attribute: str) -> int:
         """Return the order mask of an attribute of an instance of `cls`."""

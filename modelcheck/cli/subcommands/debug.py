@@ -45,7 +45,7 @@ If a claim raises an exception, the debugger opens in the claim.
 
 _SKIPPED_MODULES = (
     *("modelcheck", "modelcheck.*", "bdb", "namedtuple_*"),
-    *("abc", "_collections_abc", "collections", "enum", "functools", "typing"),
+    *("abc", "_collections_abc", "collections", "enum", "functools", "typing", "asyncio.events"),
 )
 """Glob patterns of the modules that `s` does not step into and `w` does not show."""
 

@@ -193,7 +193,9 @@ def _check_spec(request: CheckRequest, context: SpecContext) -> Outcome:
         second = relative_to_constraints(second, run.with_all_lemmas.loaded.module, request.within)
     result = relative_to_constraints(result, spec.loaded.module, request.within)
     notes = ()
-    if spec.loaded.module.histories and not (request.is_bounded or request.hunt):
+    if spec.loaded.module.histories and not (
+        request.is_bounded or request.hunt or spec.has_path_states
+    ):
         from modelcheck.commands.check.history_notes import history_notes  # seldom needed
 
         result, notes = history_notes(context, spec, result, request)
@@ -259,7 +261,7 @@ def _search(
         engine_options = replace(request.engine_options, store=store, cluster=cluster)
         result = _search_and_restart(request, context, spec, options, engine_options)
     # The analysis uses the engine, which may be unable to follow a trace of the cross-check.
-    if not request.presentation.has_diagrams or result.is_refuted:
+    if not request.presentation.has_diagrams or result.is_refuted or spec.has_path_states:
         return result
     context = replace(context, refunded_s=context.refunded_s + result.profile_s)
     limits = replace(context.remaining(request.limits), memory_bytes=memory_bytes)
@@ -314,6 +316,8 @@ def _search_exhaustively(
     observer: ProgressObserver | None,
 ) -> Result:
     """Search `spec`.  If that takes long, also probe it for growth, and hunt."""
+    if spec.has_path_states:  # Both need copies of states.
+        return search_and_cross_check(spec, options, engine, observer)
     growth, limits = GrowthWatch(spec, options.limits, observer), options.limits
     observe = _with_violation_notes(spec.loaded.module, growth.observe)
     if request.hunt is False or limits.states is not None or limits.depth is not None:

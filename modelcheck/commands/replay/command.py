@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.commands.replay import cross_replay
-from modelcheck.compiler.options import CompileOptions
+from modelcheck.compiler.options import DEFAULT_OPTIONS, CompileOptions
+from modelcheck.engines.model import Model
 from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import AcceptedTrace, ActionDisabled, RejectedStep, StateMismatch
@@ -154,8 +155,22 @@ def load_trace_and_spec(
     loaded = {each.name: format_override(each.value) for each in file.parameters} | dict(parameters)
     if any(loaded.get(key) != value for key, value in merged):
         file, (spec_class,) = spec_loading.load_target(target, merged, parameters)
-    prepared = spec_loading.prepare_spec(target, merged, file, spec_class)
+    options = _path_options() if saved.has_path_states else DEFAULT_OPTIONS
+    prepared = spec_loading.prepare_spec(target, merged, file, spec_class, options)
     return read(saved.spec, name, prepared.loaded.module.claim_names()), prepared, file
+
+
+def _path_options() -> CompileOptions:
+    """Return the options for a trace whose states hold suspended code."""
+    from modelcheck.engines.python.tier.errors import PATHS_HINT, UnsupportedValue  # start-up time
+
+    problem = "the states hold suspended code"
+    cause = UnsupportedValue("the trace", problem, PATHS_HINT)
+    return CompileOptions(path_cause=cause, copied_fields=None)
+
+
+def _model(spec: PreparedSpec) -> Model:
+    return spec_loading.path_model(spec) if spec.has_path_states else spec_model(spec.program)
 
 
 def decode_saved_trace(
@@ -182,11 +197,11 @@ def decode_saved_trace(
 
 def _for_replay(spec: PreparedSpec, trace: Trace) -> PreparedSpec:
     """Return the spec in the mode of the Python tier that accepts the most steps of a trace."""
-    if spec.loaded.description is None:
+    if spec.loaded.description is None or spec.has_path_states:
         return spec
 
     def accepted_steps(candidate: PreparedSpec) -> int:
-        result = replay_on_model(spec_model(candidate.program), trace)
+        result = replay_on_model(_model(candidate), trace)
         return result.step if isinstance(result, RejectedStep) else len(trace.steps)
 
     best, most = spec_loading.with_restarts(spec, accepted_steps)
@@ -321,7 +336,7 @@ def replay_trace(loaded: LoadedTrace) -> AcceptedTrace | RejectedStep:
 
     The last step of a lasso must return to the start of its cycle, or to a shift of it.
     """
-    result = replay_on_model(spec_model(loaded.spec.program), loaded.trace)
+    result = replay_on_model(_model(loaded.spec), loaded.trace)
     if isinstance(result, RejectedStep) or loaded.loop is None:
         return result
     *_, last = result.trace.steps
@@ -353,7 +368,7 @@ def with_replayed_prefix(loaded: LoadedTrace, refused: RejectedStep) -> Trace:
     steps = loaded.trace.steps
     if not refused.step:
         return loaded.trace
-    prefix = replay_on_model(spec_model(loaded.spec.program), Trace(steps[: refused.step]))
+    prefix = replay_on_model(_model(loaded.spec), Trace(steps[: refused.step]))
     if isinstance(prefix, RejectedStep):
         return loaded.trace
     return Trace((*prefix.trace.steps, *steps[refused.step :]))
@@ -368,6 +383,6 @@ def explain_disabled_step(
 
     program, step = loaded_trace.spec.program, loaded_trace.trace.steps[refused.step]
     state = with_replayed_prefix(loaded_trace, refused).steps[refused.step - 1].state
-    if state is None:
+    if state is None or loaded_trace.spec.has_path_states:
         return []
     return refusal_lines(explain_refused_step(program, state, step), width)

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from modelcheck.runtime.searches import Rejection, Site
     from modelcheck.runtime.structure import PyObject
     from modelcheck.semantics.trace import State
+    from modelcheck.source.diagnostic import Diagnostic
 
 StoredForms: TypeAlias = Callable[
     [Presumptions | None], Iterable[tuple[Typed, Presumptions | None]]
@@ -114,7 +115,9 @@ class Program:
     abstract: Mapping[str, Program] = field(default_factory=dict[str, "Program"])
     """The specs that this one refines, by the name of the refinement mapping."""
     runtime: Runtime | None = None
-    """Set exactly if the module has no bodies."""
+    """Set exactly if the module has no bodies, and there is no `path_cause`."""
+    path_cause: Diagnostic | None = None
+    """If states cannot be copied, the error for any use of the program other than `PathModel`."""
     overrides: Mapping[str, Callable[..., object]] = field(
         default_factory=dict[str, Callable[..., object]]
     )

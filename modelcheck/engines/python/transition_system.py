@@ -72,7 +72,12 @@ class TransitionSystem:
     def __new__(  # noqa: PYI034  # the result need not be of the class `cls`
         cls, program: Program, _instances: InstanceFactory | None = None
     ) -> TransitionSystem:
-        """Create the subclass that a program on the Python tier asks for."""
+        """Create the subclass that a program on the Python tier asks for.
+
+        Raises: `SpecError` if its states are paths, which no exhaustive analysis may use.
+        """
+        if program.path_cause is not None:
+            raise SpecError(program.path_cause)
         runtime = program.runtime
         return object.__new__(runtime.system_class if isinstance(runtime, SystemProvider) else cls)
 

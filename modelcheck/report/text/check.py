@@ -333,6 +333,9 @@ def _add_state_counts(rows: LabeledRows, outcome: Outcome) -> None:
         rows.add_wrapped("", _incomplete_liveness_text(result))
     elif result.stopped is verdicts.Reason.CROSS_CHECK:
         rows.add("states", counted)
+    elif result.stopped is verdicts.Reason.MERGED:
+        rows.add("states", counted)
+        rows.add_wrapped("", "not exhaustive: paths were merged by a key that may miss differences")
     elif result.stopped is not None:
         rows.add_wrapped("states", f"{counted}; {phrases.inconclusive_reason_text(result.stopped)}")
     if result.lengths:

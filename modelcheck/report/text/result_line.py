@@ -105,6 +105,8 @@ def _spec_result(outcome: Outcome) -> ResultLine:
         # With these exit codes, `outcome.reason` must be the value of a `Reason`. A variant with a
         # violation has none, so the limit that cut its search short is given instead.
         why = inconclusive_reason_text(Reason(outcome.reason or result.cutoff or Reason.UNKNOWN))
+        if outcome.reason == Reason.MERGED.value:
+            why = f"no violation found in {count_text(result.statistics.distinct, 'state')}"
         unconfirmed = "a violation was not replayed; " if result.unconfirmed else ""
         return ResultLine("inconclusive", unconfirmed + why, Style.OPEN)
     if outcome.exit_code == ExitCode.UNREACHED:

@@ -64,6 +64,10 @@ class Reason(Enum):
     HUNT = "hunt"
     NOT_HUNTED = "not-hunted"
     """The claim is of a kind that a hunt does not test."""
+    MERGED = "merged-paths"
+    """A search whose states are paths has ended, but its key may have merged states that differ."""
+    NOT_BY_PATHS = "not-by-paths"
+    """The claim is about steps or behaviours, which such a search does not check."""
     ASSUMPTION = "assumption"
     """An assumption is false for the parameters, so nothing was explored."""
     STOPPED = "stopped at the first violation"
@@ -87,7 +91,13 @@ class Reason(Enum):
 
 
 _NOT_LIMITS: Final = frozenset(
-    {Reason.EVALUATION, Reason.NOT_ENCODABLE, Reason.UNTRACKED, Reason.NOT_HUNTED}
+    {
+        Reason.EVALUATION,
+        Reason.NOT_ENCODABLE,
+        Reason.UNTRACKED,
+        Reason.NOT_HUNTED,
+        Reason.NOT_BY_PATHS,
+    }
 )
 """Reasons that concern one claim, and that a longer search would not remove."""
 
@@ -504,6 +514,8 @@ class Result:
 
     If the accelerator has searched, these are those reasons: why it had no symmetry reduction.
     """
+    has_path_states: bool = False
+    """Whether states held suspended code, and were rebuilt by running their steps again."""
     lengths: tuple[tuple[int, int], ...] = ()
     """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
     walks: tuple[Trace, ...] = ()

@@ -24,6 +24,10 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
 RECURSION_LIMIT: Final = "Python's recursion limit"
+PATHS_HINT: Final = (
+    "this command copies states; `mc check` (without `--hunt` or `--graph`) runs their steps again"
+    " instead, as do `mc debug` and `mc replay` for a trace of the same class"
+)
 
 
 class SharedMutation(Diagnostic):
@@ -124,6 +128,8 @@ class UnsupportedValue(Diagnostic):
     step: str
     problem: str
     instead: str
+    has_suspended_code: bool = False
+    """Whether the state holds a coroutine, a generator, a task or the like."""
 
 
 class StateDependentFormula(Diagnostic):
@@ -213,7 +219,7 @@ def graph_may_help(rejection: Diagnostic) -> bool:
 
 
 class Unfreezable(BaseException):
-    """The state cannot be stored.  `args` holds the problem and the fix.
+    """The state cannot be stored.  `args` are those of `UnsupportedValue`, after the step.
 
     It may pass through spec code, whose `except Exception` must not catch it.
     """

@@ -20,7 +20,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager
 from functools import cached_property, partial
 from math import lcm, prod
 from typing import NoReturn
@@ -48,7 +48,6 @@ from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.values import Atom, Value, canonical_key
 from modelcheck.lang import Component, Disabled, Spec
 from modelcheck.lang.intrinsics import Failure, OutsideRunError
-from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import matches
 from modelcheck.runtime.control import MAX_ITERATIONS
@@ -91,15 +90,10 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
             for declaration in declarations
         }
         self._bindings: dict[str, list[Arguments]] = {}
-        imported = (namespace.get("__name__") for namespace in description.namespaces[1:])
-        self._hides_standard_module = not STANDARD_PACKAGES.isdisjoint(imported)
+        self._search_scope = description.search_scope()
 
     def search_scope(self) -> AbstractContextManager[None]:
-        """Return the import scope, so that each run, which enters it too, swaps no modules.
-
-        A user's `queue.py` must not stay in `sys.modules` while the checker imports its own parts.
-        """
-        return nullcontext() if self._hides_standard_module else self.runner.import_scope
+        return self._search_scope
 
     def method(self, name: str) -> Callable[..., PyObject]:
         """Return a temporal claim, fairness constraint or refinement mapping, with its checks."""

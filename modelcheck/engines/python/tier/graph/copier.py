@@ -24,6 +24,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from contextvars import Context
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Final
 
 from modelcheck.engines.python.state_proxies import component_at
@@ -106,7 +108,10 @@ class GraphCopier:
             places = Places(self._heap, numbering.table, self._owner_names[: len(owners)], names)
             culprit = numbering.objects[number]
             self._refuse_saved_local(culprit, error, owners)
-            raise self._refusal(culprit, error, places.names[number])
+            refusal = self._refusal(culprit, error, places.names[number])
+            if any(map(_is_suspended_code, numbering.objects)):
+                raise errors.Unfreezable(refusal.args[0], errors.PATHS_HINT, True)
+            raise refusal
         if self._heap.has_new_address:
             self._check_addresses(roots, names)
         return numbering
@@ -175,3 +180,15 @@ class GraphCopier:
         self._heap.has_new_address = False
         never_copied = self._heap.by_id
         refuse_stored_address(zip(roots, names, strict=True), never_copied)
+
+
+def _is_suspended_code(obj: PyObject) -> bool:
+    """Return whether an object is a coroutine, a generator, a context or a part of asyncio.
+
+    An event loop counts unless it is a real one, of which each path would open the sockets.
+    """
+    import asyncio  # slow to load
+
+    if is_a(obj, asyncio.AbstractEventLoop):
+        return not is_a(obj, asyncio.BaseEventLoop)
+    return is_a(obj, (CoroutineType, GeneratorType, AsyncGeneratorType, Context, asyncio.Future))

@@ -1,0 +1,12 @@
+"""States as paths, for specs whose states hold suspended code and so cannot be copied.
+
+A state is the sequence of steps that leads to it, and each transition runs that whole sequence on a
+new instance, as in VeriSoft (Godefroid, "Model checking for programming languages using VeriSoft").
+A key of the live objects prunes the search.  It may merge states that differ, which loses bugs but
+invents none.  So a search of this model is never exhaustive: see `runner/drivers/paths.py`.
+
+    model       the `Model`: enumerates the moves of a state, and evaluates its claims
+    runs        one instance that follows a path
+    keys        the key of a live object graph, including suspended frames
+    display     the fields of a live instance as the values of a trace
+"""

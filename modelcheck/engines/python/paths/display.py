@@ -1,0 +1,202 @@
+"""Show the fields of a live instance as values, and a task by where it waits.
+
+As with object graphs (`tier/graph/places.py`), an object is written out at its *place*, the first
+path to it that a breadth-first search from the fields finds, and is `<place>` elsewhere.  Frames
+are not entered, so unequal states may look the same.  Nothing that is shown depends on an address.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import MISSING
+from functools import partial
+from pathlib import PurePath
+from types import (
+    AsyncGeneratorType,
+    CoroutineType,
+    FrameType,
+    FunctionType,
+    GeneratorType,
+    MethodType,
+    ModuleType,
+)
+from typing import Final
+
+from modelcheck.engines.python.paths.keys import read_slot, slots_of
+from modelcheck.engines.python.value_conversion import format_exception, to_value
+from modelcheck.ir import values as val
+from modelcheck.ir.values import Value, format_value
+from modelcheck.lang.order import class_of, is_a, is_standard_namespace
+from modelcheck.runtime.structure import PyObject
+
+_MAX_DEPTH: Final = 8
+"""Objects that are further from a field are shown only by their class."""
+_SUSPENDED: Final[Mapping[type, tuple[str, str]]] = {
+    CoroutineType: ("cr_frame", "cr_await"),
+    GeneratorType: ("gi_frame", "gi_yieldfrom"),
+    AsyncGeneratorType: ("ag_frame", "ag_await"),
+}
+"""The attributes that have the frame, and the object to which it delegates."""
+_NOT_ENTERED: Final = (
+    *(asyncio.Future, asyncio.Handle, BaseException, logging.Logger),
+    *(type, ModuleType, partial, FunctionType, MethodType),
+)
+_SEQUENCES: Final = (list, tuple, deque)
+_COLLECTIONS: Final = (*_SEQUENCES, dict, set, frozenset)
+
+
+class Display:
+    """The places of the objects that `instance` holds in `fields`, which have dotted names."""
+
+    def __init__(self, instance: object, fields: Mapping[str, object]) -> None:
+        self._fields = fields
+        self._places = {id(instance): "self"}
+        level = [(f"self.{name}", obj) for name, obj in fields.items()]
+        self._kept_alive = [level]
+        for _ in range(_MAX_DEPTH):
+            deeper: list[tuple[str, PyObject]] = []
+            for place, obj in level:
+                if id(obj) not in self._places:
+                    self._places[id(obj)] = place
+                    deeper += ((place + step, part) for step, part in _parts(obj).items())
+            level = deeper
+            self._kept_alive.append(level)
+
+    def state(self) -> tuple[Value, ...]:
+        """Return the value of each field."""
+        return tuple(self.value(obj, f"self.{name}") for name, obj in self._fields.items())
+
+    def value(self, obj: PyObject, place: str = "") -> Value:
+        """Return an object as it is shown at `place`; by default, as an argument or a choice."""
+        if class_of(obj).__hash__ not in (None, object.__hash__):  # It may be an immutable value.
+            with suppress(TypeError, RecursionError):
+                return to_value(obj)
+        if is_a(obj, (float, bytes)):
+            return _atom(repr(obj))
+        own_place = self._places.get(id(obj))
+        if own_place not in {None, place} and class_of(obj) is not tuple:
+            return _atom(f"<{own_place}>")
+        parts = _parts(obj) if own_place is not None or not place else {}
+        values = {step: self.value(part, place + step) for step, part in parts.items()}
+        return self._compound(obj, values) if values or is_a(obj, _COLLECTIONS) else self._leaf(obj)
+
+    def _compound(self, obj: PyObject, values: Mapping[str, Value]) -> Value:
+        """Return an object, given the values of its `_parts`."""
+        items = tuple(values.values())
+        if is_a(obj, dict):
+            # Distinct keys, such as two pending futures, must not look the same.
+            keys = (self.value(key) for key in dict.keys(obj))
+            return val.MapValue(zip(keys, items, strict=False))
+        if is_a(obj, (set, frozenset)):
+            has_lookalikes = len({*items}) < len(items)
+            return tuple(val.sorted_canonically(items)) if has_lookalikes else frozenset(items)
+        if is_a(obj, _SEQUENCES):
+            return val.make_tuple_value(items) if is_a(obj, tuple) else items
+        return val.Record(class_of(obj).__name__, tuple(step[1:] for step in values), items)
+
+    def _leaf(self, obj: PyObject) -> Value:
+        """Return an object that is shown without its parts."""
+        if is_a(obj, asyncio.Handle):
+            return self._callback(obj)
+        if is_a(obj, asyncio.Future):
+            return self._future(obj)
+        if class_of(obj) in _SUSPENDED:
+            return val.Record(class_of(obj).__name__, ("at", "within"), _position(obj))
+        if is_a(obj, BaseException):
+            return _atom(format_exception(obj))
+        return _atom(_name(obj))
+
+    def _callback(self, handle: PyObject) -> Value:
+        """Return the task that a handle resumes, or else the name of its function."""
+        if handle.cancelled():
+            return _atom("cancelled")
+        callback = handle._callback  # noqa: SLF001  # There is no accessor.
+        owner = getattr(callback, "__self__", None)
+        if is_a(handle, asyncio.TimerHandle):
+            return _atom(f"{_name(callback)} at {handle.when()}")
+        return self.value(owner) if is_a(owner, asyncio.Task) else _atom(_name(callback))
+
+    def _future(self, future: PyObject) -> Value:
+        """Return a future or a task, without marking its exception as retrieved."""
+        if future.cancelled():
+            return _atom("cancelled")
+        if future.done():
+            error = future._exception  # noqa: SLF001
+            return _atom("done" if error is None else f"raised {format_exception(error)}")
+        if not is_a(future, asyncio.Task):
+            return _atom("pending")
+        waiter, awaited = future._fut_waiter, "its turn"  # noqa: SLF001
+        if waiter is not None and not waiter.done():
+            place = self._places.get(id(waiter))
+            awaited = "a future" if place is None else f"<{place}>"
+        parts = (*_position(future.get_coro()), _atom(awaited), future.cancelling())
+        return val.Record("Task", ("at", "within", "awaits", "cancels"), parts)
+
+
+def _parts(obj: PyObject) -> dict[str, PyObject]:
+    """Return the items or attributes of an object, by the selector that extends its place."""
+    if is_a(obj, dict):
+        items = enumerate(dict.items(obj))
+        return {
+            f"[{format_value(key)}]" if type(key) in {int, str} else f".<{position}>": item
+            for position, (key, item) in items
+        }
+    if is_a(obj, _SEQUENCES):
+        return {f"[{position}]": item for position, item in enumerate(obj)}
+    if is_a(obj, (set, frozenset)):
+        return {f".<{position}>": member for position, member in enumerate(obj)}
+    if is_a(obj, _NOT_ENTERED):
+        return {}
+    attributes = {slot.__name__: read_slot(slot, obj) for slot in slots_of(class_of(obj).__mro__)}
+    with suppress(AttributeError):
+        attributes |= object.__getattribute__(obj, "__dict__")
+    hidden = "_" if is_a(obj, asyncio.AbstractEventLoop) else "__"
+    return {
+        f".{name}": part
+        for name, part in attributes.items()
+        if part is not MISSING and not name.startswith(hidden)
+    }
+
+
+def _position(suspended: PyObject) -> tuple[Value, Value]:
+    """Return the function and line of the outermost frame, and of the innermost if there are more.
+
+    A frame of the standard library is shown only if the outermost has called it, and no other code.
+    """
+    frames = [*_frames(suspended)]
+    own = [frame for frame in frames[1:] if not is_standard_namespace(frame.f_globals)]
+    texts = [_atom(_frame_text(frame)) for frame in (*frames[:2], *own)]
+    return texts[0] if texts else None, texts[-1] if len(texts) > 1 else None
+
+
+def _frame_text(frame: FrameType) -> str:
+    """Return `user (spec.py:9)`; or `Lock.acquire`, as the standard library's lines vary."""
+    name = frame.f_code.co_qualname.rpartition("<locals>.")[2]
+    if is_standard_namespace(frame.f_globals):
+        return name
+    path = PurePath(frame.f_code.co_filename)
+    file = f"{path.parent.name}/{path.name}" if path.name == "__init__.py" else path.name
+    return f"{name} ({file}:{frame.f_lineno})"
+
+
+def _frames(suspended: PyObject) -> Iterator[FrameType]:
+    """Yield the frames of a coroutine or a generator, outermost first."""
+    while names := _SUSPENDED.get(class_of(suspended)):
+        frame, suspended = (getattr(suspended, name) for name in names)
+        if frame is not None:
+            yield frame
+
+
+def _name(obj: PyObject) -> str:
+    """Return the name of a function or a class, or `a Lock` for any other object."""
+    name = getattr(obj, "__qualname__", None) if callable(obj) else None
+    return name.rpartition("<locals>.")[2] if type(name) is str else f"a {class_of(obj).__name__}"
+
+
+def _atom(text: str) -> val.Atom:
+    # Atoms are sorted by their index, so it must follow from the text.
+    return val.Atom("object", text, int.from_bytes(text.encode(errors="replace")))

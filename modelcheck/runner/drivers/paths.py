@@ -1,0 +1,247 @@
+"""Search a spec whose states are paths (`engines/python/paths/`), for violations only.
+
+`search_paths` is the only way from such a spec to a result, since `TransitionSystem` refuses it.
+Its one `return` withdraws everything that would need an exhaustive search, and so the only verdicts
+are `violated` and inconclusive.
+
+The search is breadth first.  Random paths then test its keys: another path to the same state must
+have the same successors.  Each violation is replayed in a new interpreter, where no other path has
+changed a global, and the reported trace is the one that ran there.
+"""
+
+from __future__ import annotations
+
+import os
+from dataclasses import replace
+from functools import partial
+from pathlib import Path as FilePath
+from random import Random
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.engines.claim_hits import Hit, LocatedHit
+from modelcheck.engines.model import INIT_ACTION, StepError, Transition
+from modelcheck.engines.python.claims import check_assumptions
+from modelcheck.engines.python.paths.model import Path, PathModel, PathState
+from modelcheck.engines.sequential_bfs import SequentialBFS
+from modelcheck.engines.settlement import conclude
+from modelcheck.host.overrun import enforced
+from modelcheck.host.supervisor import Child, ChildCrash, single_call, start_environment
+from modelcheck.ir.claims import ClaimKind
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
+from modelcheck.liveness.checker import inconclusive_liveness
+from modelcheck.runner import spec_loading
+from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, withdraw
+from modelcheck.semantics.trace import NO_INITIAL_STATE, Trace
+from modelcheck.source.diagnostic import ConfigError, SpecError
+
+if TYPE_CHECKING:
+    from modelcheck.compiler.options import CompileOptions
+    from modelcheck.engines.options import Options
+    from modelcheck.limits import ProgressObserver
+    from modelcheck.manifests.parameters import RawParameters
+    from modelcheck.runner.spec_loading import PreparedSpec
+
+MAX_PATH_LENGTH: Final = 200
+"""The most steps in a path.  Each transition runs them all, so a chain takes quadratic time."""
+
+_MIN_RANDOM_STEPS: Final = 30
+_TRANSITIONS_PER_RANDOM_STEP: Final = 20
+_HASH_SEEDS: Final = ("1", "2", "3", "4")
+"""A trace may need one order of a set of strings, and the search's own seed is seldom known."""
+_REPLAY_LIMIT_S: Final = 60.0
+
+_TOO_LONG: Final = (
+    f"a path may have at most {MAX_PATH_LENGTH} steps; bound what the environment does, or call"
+    " `loop.settle()` to run several callbacks in one step"
+)
+_WRONG_MERGE: Final = (
+    "random paths show that the search has merged states that differ, or that a step reads a clock"
+    " or a global; it may have missed violations, and a trace may not be a shortest one"
+)
+
+
+class _NotRepeatableError(Exception):
+    """A path does not lead to its `hit` again."""
+
+    def __init__(self, hit: Hit) -> None:
+        super().__init__(hit)
+        self.hit = hit
+
+
+def search_paths(
+    spec: PreparedSpec, options: Options, observer: ProgressObserver | None, *, is_confirmed: bool
+) -> Result:
+    """Return a result in which nothing holds, and that is not complete.
+
+    Unless `is_confirmed`, violations are replayed only in this process.
+    Raises: `SpecError` if a step does not end, or if a path is not repeatable.
+    """
+    depth = options.limits.depth
+    is_capped = depth is None or depth > MAX_PATH_LENGTH
+    limits = replace(options.limits, depth=MAX_PATH_LENGTH if is_capped else depth)
+    deadline, model = Deadline.start(limits, observer), spec_loading.path_model(spec)
+    # A violation counts only after its replay, so none is passed on earlier.
+    own = replace(options, limits=limits, on_violation=None)
+    search = _PathSearch(model, own, deadline, spec if is_confirmed else None)
+    with model.activate():
+        result = conclude(search.find_violations(), deadline)
+    reason = Reason.MERGED if result.is_search_finished else result.stopped or Reason.MERGED
+    note = _TOO_LONG if is_capped and reason is Reason.DEPTH else result.note
+    result = replace(result, note=note, assumptions=check_assumptions(spec.program))
+    return _with_unchecked_claims(withdraw(result, reason), model, options.properties)
+
+
+def _with_unchecked_claims(
+    result: Result, model: PathModel, names: frozenset[str] | None
+) -> Result:
+    """Mark the claims about steps and behaviours as not checked."""
+    checked, unchecked = model.claims(names).checked_names, Inconclusive(Reason.NOT_BY_PATHS)
+    liveness = inconclusive_liveness(model.module, names, unchecked.reason)
+    claims = {
+        claim.name: claim
+        if claim.name in checked or claim.has_violation
+        else replace(claim, verdict=unchecked)
+        for claim in (*result.properties, *liveness)
+    }
+    return replace(result, properties=tuple(claims.values()), has_path_states=True)
+
+
+class _PathSearch(SequentialBFS):
+    """The BFS, followed by random paths.  With `spec`, a new interpreter replays violations."""
+
+    def __init__(
+        self, model: PathModel, options: Options, deadline: Deadline, spec: PreparedSpec | None
+    ) -> None:
+        super().__init__(model, model.claims(options.properties), options, deadline)
+        self._paths, self._spec = model, spec
+        self._targets: dict[PathState | None, list[PathState]] = {None: self._initial}
+        self._note: str | None = None
+
+    def on_state(self, state: PathState, /) -> None:
+        self._paths.plan(state)
+
+    def on_expanded(self, state: PathState, edges: list[tuple[int, PathState]], /) -> None:
+        self._targets[state] = [target for _, target in edges]
+
+    def find_violations(self) -> Result:
+        """Search, and replay the hits.  Those that do not recur are dropped, with a note."""
+        stopped = self.run()
+        if stopped in {None, Reason.CONSTRAINT} and self._states and not self._hits.has_violation:
+            try:
+                self._deadline.run_with_limits(self._follow_random_paths)
+            except STOP_EXCEPTIONS as error:
+                stopped = stop_reason(error)
+        while True:
+            try:
+                return replace(self.build_result(stopped or Reason.MERGED), note=self._note)
+            except _NotRepeatableError as error:
+                del self._hits.by_name[error.hit.kind, error.hit.name]
+                stopped = Reason.CROSS_CHECK
+                self._note = (
+                    f"a trace for `{error.hit.name}` was found, but did not recur in its replay;"
+                    " `patch` clocks and randomness, and reset in `@init` the globals that change"
+                )
+
+    def _follow_random_paths(self) -> None:
+        """Walk through the graph of keys, and run the same moves; check each unexpected state."""
+        random = Random(0)  # noqa: S311  # reproducible
+        max_length = min(2 * self._depth + 6, MAX_PATH_LENGTH)
+        expected: PathState | None = None
+        path: Path = ()
+        for _ in range(_MIN_RANDOM_STEPS + self._generated // _TRANSITIONS_PER_RANDOM_STEP):
+            if len(path) > max_length or expected not in self._targets:
+                expected, path = None, ()
+            expected = random.choice(self._targets[expected])
+            transition, _ = self._paths.extend(path, expected.path[-1])
+            actual = transition and transition.target
+            # A state without a key equals no other, so there is nothing to compare.
+            is_comparable = isinstance(expected.key, bytes)
+            if not isinstance(actual, PathState) or (is_comparable and actual != expected):
+                self._note = _WRONG_MERGE
+            if transition is None or not self._is_passable(transition):
+                expected, path = None, ()
+            else:
+                path = transition.target.path
+
+    def _is_passable(self, transition: Transition) -> bool:
+        """Record the hits of a step of a random path; return whether the path may go on."""
+        target, is_excluded = transition.target, False
+        if isinstance(target, StepError):
+            hits = [Hit("evaluation", ClaimKind.EVALUATION, (), target.message)]
+        else:
+            is_excluded, hits = self._claims.check_state_constraints(target)
+            hits += self._claims.check_state(target)
+        for hit in hits:
+            self._hits.add(hit, len(target.path) - 1, (INIT_ACTION, transition))
+        return not (is_excluded or any(hit.kind.has_counterexamples for hit in hits))
+
+    def _replay_hit(self, located: LocatedHit[tuple[int, Transition | None]]) -> tuple[Trace, Hit]:
+        """Return the trace of a hit.  Raises: `_NotRepeatableError`."""
+        state_id, last = located.where
+        hit, path = located.hit, self._states[state_id].path if last is None else last.target.path
+        if self._spec is None or hit.kind is ClaimKind.COVER:
+            replayed = _replay(self._paths, path, hit)
+        else:
+            replayed = _replay_in_new_interpreter(self._spec, path, hit)
+        if replayed is None:
+            raise _NotRepeatableError(hit)
+        return replayed
+
+
+def _replay(model: PathModel, path: Path, hit: Hit) -> tuple[Trace, Hit] | None:
+    """Run a path, and return its trace and its last hit if that is like `hit`."""
+    if not path:
+        return Trace((NO_INITIAL_STATE,)), hit
+    trace, state = model.trace(path), PathState(path, path)
+    if len(trace.steps) < len(path):
+        return None
+    claims = model.claims(frozenset({hit.raiser or hit.name}))
+    if (error := trace.steps[-1].error) is not None:
+        hits = [Hit("evaluation", ClaimKind.EVALUATION, (), error)]
+    else:
+        hits = [*claims.arrival_hits(None, state)]
+        if not hits and next(model.successors(state), None) is None:
+            hits = claims.check_deadlock(state)
+    alike = (found for found in hits if (found.name, found.raiser) == (hit.name, hit.raiser))
+    return next(((trace, found) for found in alike), None)
+
+
+def _replay_in_new_interpreter(
+    spec: PreparedSpec, path: Path, hit: Hit
+) -> tuple[Trace, Hit] | None:
+    """Like `_replay`, as the first thing that a process runs; try several hash seeds."""
+    file, _, name = spec.spec.rpartition("::")
+    target = spec_loading.Target(FilePath(file), name, text=spec.loaded.file.source.text)
+    work = single_call(
+        partial(_load_and_replay, target, spec.parameters, spec.loaded.options), path, hit
+    )
+    environment = start_environment()
+    own_seed = environment.get("PYTHONHASHSEED", "")
+    for seed in [own_seed] if own_seed.isdecimal() else _HASH_SEEDS:
+        seeded = {**environment, "PYTHONHASHSEED": seed}
+        with (
+            open(os.devnull, "wb") as null,  # noqa: PTH123  # not a path on Windows
+            Child(work, is_interruptible=False, output=null, environment=seeded) as child,
+        ):
+            try:
+                replayed = next(child.results())
+            except (ChildCrash, SpecError, ConfigError):
+                return None
+        if replayed is not None:
+            return replayed
+    return None
+
+
+def _load_and_replay(
+    target: spec_loading.Target,
+    parameters: RawParameters,
+    options: CompileOptions,
+    path: Path,
+    hit: Hit,
+) -> tuple[Trace, Hit] | None:
+    with enforced(_REPLAY_LIMIT_S):
+        file, (spec_class,) = spec_loading.load_target(target, parameters)
+        spec = spec_loading.prepare_spec(target, parameters, file, spec_class, options)
+        model = spec_loading.path_model(spec)
+        with model.activate():
+            return _replay(model, path, hit)
