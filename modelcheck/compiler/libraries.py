@@ -64,7 +64,10 @@ def uncompiled_libraries(file: LoadedFile, limits: Iterable[Diagnostic]) -> tupl
         modules.add(module.name)
         for cls in _object_classes_at(limit.span, module, file):
             modules.update(base.__module__ for base in cls.__mro__)
-    return tuple(sorted({_package(name) for name in modules if _is_library(name, file)}))
+    libraries = {_package(name) for name in modules if _is_library(name, file)}
+    if not libraries and "asyncio.events" in modules:  # No rewrite compiles an event loop.
+        return ("asyncio",)
+    return tuple(sorted(libraries))
 
 
 def names_all_attributes(file: LoadedFile) -> bool:

@@ -273,6 +273,7 @@ class _Judge:
             names=actual.module.claim_names(),
             violations=verdict.violations,
             is_partial=actual.was_given_up,
+            has_path_states=actual.unreduced.has_path_states,
         )
 
 

@@ -299,7 +299,8 @@ class _ManifestDraft:
 
 def _partial_warning(row: GateRow, expected: Expectation) -> str:
     """Warn that only violations are recorded, and name the claims that lose their verdict."""
-    warning = f"{row.title} has too many states, so only its violations are recorded"
+    why = "holds suspended code" if row.has_path_states else "has too many states"
+    warning = f"{row.title} {why}, so only its violations are recorded"
     violated = names_under_key(row, "violated")
     lost = [name for name in expected.holds or () if row.names.resolve(name) not in violated]
     return f"{warning}: the gate no longer shows {quote_names(lost)} to hold" if lost else warning

@@ -384,16 +384,17 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
     """
     from modelcheck.engines.python.tier import errors as tier_errors  # start-up time
 
+    if options.path_cause is not None:
+        raise error
     cause, copied = error.diagnostics[0], options.copied_fields or frozenset[str]()
     if isinstance(cause, tier_errors.GlobalMutation) and not cause.sharing_fields <= copied:
         # Only the sharing may have needed graphs.
         return replace(options, copied_fields=copied | cause.sharing_fields, graph_cause=None)
-    is_suspended = isinstance(cause, tier_errors.UnsupportedValue) and cause.has_suspended_code
-    if is_suspended and options.path_cause is None:
+    if options.graph_cause is None and tier_errors.graph_may_help(cause):
+        return replace(options, graph_cause=cause)
+    if tier_errors.paths_may_help(error):
         return replace(options, path_cause=cause, copied_fields=None)
-    if options.graph_cause is not None or not tier_errors.graph_may_help(cause):
-        raise error
-    return replace(options, graph_cause=cause)
+    raise error
 
 
 def prepare_again(spec: PreparedSpec, options: CompileOptions) -> PreparedSpec:

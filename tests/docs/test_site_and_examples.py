@@ -27,7 +27,13 @@ def test_the_manual_builds_without_a_warning(tmp_path: Path) -> None:
 @pytest.mark.mostly_thorough
 @pytest.mark.parametrize(
     "target",
-    ["examples/outbox", "specs/isis.py", "examples/isis", "examples/breaker", "examples/rwlock"],
+    [
+        "examples/outbox",
+        "specs/isis.py",
+        "examples/isis",
+        "examples/breaker",
+        "examples/rwlock/tests",
+    ],
 )
 def test_an_example_passes_under_pytest(target: str) -> None:
     run_module("pytest", target)

@@ -45,6 +45,7 @@ class GateRow:
     violations: Outcome | None = field(default=None, compare=False, repr=False)
     is_partial: bool = False
     """Whether the search was given up after its violations, which are all that `found` has."""
+    has_path_states: bool = False
 
     @property
     def file(self) -> str:

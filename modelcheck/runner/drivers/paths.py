@@ -27,7 +27,7 @@ from modelcheck.engines.settlement import conclude
 from modelcheck.host.overrun import enforced
 from modelcheck.host.supervisor import Child, ChildCrash, single_call, start_environment
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
+from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.liveness.checker import inconclusive_liveness
 from modelcheck.runner import spec_loading
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, withdraw
@@ -76,6 +76,9 @@ def search_paths(
     Unless `is_confirmed`, violations are replayed only in this process.
     Raises: `SpecError` if a step does not end, or if a path is not repeatable.
     """
+    if observer is not None:
+        note = f"{spec.loaded.module.name} holds suspended code, so only violations can be found"
+        observer(Progress(0, 0, 0, 0, 0.0, note))
     depth = options.limits.depth
     is_capped = depth is None or depth > MAX_PATH_LENGTH
     limits = replace(options.limits, depth=MAX_PATH_LENGTH if is_capped else depth)
@@ -125,7 +128,11 @@ class _PathSearch(SequentialBFS):
 
     def find_violations(self) -> Result:
         """Search, and replay the hits.  Those that do not recur are dropped, with a note."""
-        stopped = self.run()
+        try:
+            stopped = self.run()
+        except SpecError:  # A task may have caught the exception of a limit, and so left its path.
+            if (stopped := self._deadline.poll(self._progress)) is None:
+                raise
         if stopped in {None, Reason.CONSTRAINT} and self._states and not self._hits.has_violation:
             try:
                 self._deadline.run_with_limits(self._follow_random_paths)

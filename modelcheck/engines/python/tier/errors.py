@@ -20,7 +20,7 @@ from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime import structure
 from modelcheck.runtime.structure import PyObject
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
 
 RECURSION_LIMIT: Final = "Python's recursion limit"
@@ -216,6 +216,22 @@ def graph_may_help(rejection: Diagnostic) -> bool:
     if isinstance(rejection, ClaimMutation):
         return rejection.has_imported_objects
     return isinstance(rejection, SharedMutation | UnsupportedValue)
+
+
+class EventLoopRejection(SpecError):
+    """A step of a spec that has its own event loop is rejected."""
+
+
+def paths_may_help(error: SpecError) -> bool:
+    """Return whether a spec that is rejected with stored states is to be tried with paths.
+
+    A spec with an event loop may be rejected before its first task exists, for something that
+    matters only to a search that copies states, or that could say `holds`.
+    """
+    cause = error.diagnostics[0]
+    if isinstance(error, EventLoopRejection):
+        return isinstance(cause, UnsupportedValue | GlobalMutation)
+    return isinstance(cause, UnsupportedValue) and cause.has_suspended_code
 
 
 class Unfreezable(BaseException):

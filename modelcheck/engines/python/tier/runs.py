@@ -28,7 +28,8 @@ The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final, NamedTuple, NoReturn, TypeAlias
@@ -45,6 +46,7 @@ from modelcheck.engines.python.tier.rejections import Rejections
 from modelcheck.engines.python.tier.views import ViewRecorder
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.slow_modes import SlowMode
@@ -150,6 +152,17 @@ def _instances(description: SpecDescription) -> PythonTierInstances:
     return GraphInstances(description)
 
 
+def _has_event_loop(namespaces: Iterable[Mapping[str, object]]) -> bool:
+    """Return whether the user's modules name a class of event loops that is not asyncio's own."""
+    if (asyncio := sys.modules.get("asyncio")) is None:
+        return False
+    classes = (obj for namespace in namespaces for obj in namespace.values() if is_a(obj, type))
+    return any(
+        asyncio.AbstractEventLoop in cls.__mro__[1:] and asyncio.BaseEventLoop not in cls.__mro__
+        for cls in classes
+    )
+
+
 class MethodRunner:
     """Runs spec code.  All methods raise `SpecError` if the spec must be rejected.
 
@@ -172,7 +185,7 @@ class MethodRunner:
         self.options = choices.Options(self.instances)
         self.locator = choices.Locator(description.sources, description.init.span.path)
         self.output = choices.OutputLimiter()
-        self.import_scope = description.import_scope
+        self.import_scope, self._namespaces = description.import_scope, description.namespaces
         self.cache_audit = CacheAudit(self.instances, self.locator, self.output, self.import_scope)
         self.rejections = Rejections(self.instances, self.locator, self.callee)
         self.control = description.control
@@ -226,11 +239,13 @@ class MethodRunner:
         try:
             with self.import_scope, self.output:
                 return self.instances.globals.guarded(expand)
-        except (SpecError, ComparedValue, HeldReference):
+        except (SpecError, ComparedValue, HeldReference) as error:
             # Each of these may restart the search in a more general mode, with the libraries still
             # imported: `test_a_restart_forgets_the_changes_to_a_library`.
             self.instances.monitor.check_members()
             library.restore()
+            if isinstance(error, SpecError) and _has_event_loop(self._namespaces):
+                raise errors.EventLoopRejection(*error.diagnostics) from None
             raise
         finally:
             current_run.reset(token)

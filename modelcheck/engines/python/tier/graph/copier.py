@@ -22,6 +22,7 @@ The tests are in `tests/verdicts/test_object_graphs.py`.  For a new refusal, add
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from contextvars import Context
@@ -183,12 +184,7 @@ class GraphCopier:
 
 
 def _is_suspended_code(obj: PyObject) -> bool:
-    """Return whether an object is a coroutine, a generator, a context or a part of asyncio.
-
-    An event loop counts unless it is a real one, of which each path would open the sockets.
-    """
-    import asyncio  # slow to load
-
-    if is_a(obj, asyncio.AbstractEventLoop):
-        return not is_a(obj, asyncio.BaseEventLoop)
-    return is_a(obj, (CoroutineType, GeneratorType, AsyncGeneratorType, Context, asyncio.Future))
+    """Return whether an object is a coroutine, a generator, a context, a task or a future."""
+    # Without asyncio, there is no future.
+    future = getattr(sys.modules.get("asyncio"), "Future", Context)
+    return is_a(obj, (CoroutineType, GeneratorType, AsyncGeneratorType, Context, future))

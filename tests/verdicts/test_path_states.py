@@ -1,0 +1,278 @@
+"""A spec whose states hold suspended code is searched by paths, in which nothing ever holds."""
+
+import io
+from textwrap import dedent, indent
+
+import pytest
+
+from modelcheck.runner.drivers import paths
+
+pytestmark = pytest.mark.thorough_except(
+    "test_a_position_that_the_key_may_miss_does_not_hide_the_violation"
+)
+
+HEAD = """\
+import asyncio, itertools
+from collections import Counter
+from typing import Annotated
+from annotated_types import Interval
+from modelcheck import *
+from modelcheck.components import EventLoop
+"""
+BANK = f"""{HEAD}
+SAFE = False
+
+class Bank(Spec):
+    loop: EventLoop = EventLoop()
+    balance: int = 1
+    calls: int = 0
+
+    async def withdraw(self):
+        if self.balance > 0:
+            if not SAFE:
+                await asyncio.sleep(0)
+            self.balance -= 1
+
+    @action
+    def call(self) -> None:
+        require(self.calls < 2)
+        self.calls += 1
+        self.loop.start(self.withdraw())
+
+    @action
+    def run(self) -> None:
+        self.loop.step()
+
+    @final
+    def idle(self) -> bool:
+        return not self.loop.tasks
+
+    @invariant
+    def solvent(self) -> bool:
+        return self.balance >= 0
+"""
+UNDECIDABLE = """
+    @action
+    def never(self) -> None:
+        require(self.balance > 5)
+
+    @cover
+    def rich(self) -> bool:
+        return self.balance > 5
+
+    @step_invariant
+    def falls(self) -> bool:
+        return self.balance <= old(self).balance
+
+    @temporal
+    def pays(self):
+        return eventually(lambda: self.balance == 0)
+
+    @constraint(within=True)
+    def small(self) -> bool:
+        return self.calls < 2
+"""
+QUICK = "--cross-check off --json"
+
+
+def one_task(body, members="", top=""):
+    """Return a spec that runs `body` as a task, and in which `self.n` must stay below 3."""
+    return f"""{HEAD}{top}
+class S(Spec):
+    loop: EventLoop
+    n: int = 0
+
+    async def main(self):
+{indent(dedent(body), " " * 8)}
+
+    @init
+    def start(self) -> None:
+        self.loop = EventLoop()
+        self.loop.start(self.main())
+
+    @action
+    def run(self) -> None:
+        self.loop.step()
+
+    @final
+    def idle(self) -> bool:
+        return not self.loop.tasks
+
+    @invariant
+    def small(self) -> bool:
+        return self.n < 3
+{indent(dedent(members), "    ")}
+"""
+
+
+def violations(done):
+    return {p["name"]: p["depth"] for p in done.json["properties"] if p["verdict"] == "violated"}
+
+
+def test_a_position_that_the_key_may_miss_does_not_hide_the_violation(mc, write):
+    body = "for delay in (0, 0, 0):\n    await asyncio.sleep(delay)\nself.n = 3"
+    done = mc(f"check {QUICK}", write("s.py", one_task(body)))
+    assert (done.code, violations(done)) == (12, {"small": 4})
+
+
+def test_a_race_is_shown_with_the_line_of_each_task_and_can_be_replayed(mc, write, monkeypatch):
+    spec = write("bank.py", BANK)
+    done = mc("check --json", spec)
+    assert (done.code, violations(done)) == (12, {"solvent": 6})
+    waiting = done.json["properties"][0]["trace"][4]["state"]["loop"]["tasks"]["1"]
+    assert (waiting["at"], waiting["within"]) == ("Bank.withdraw (bank.py:18)", "sleep")
+    trace = write("trace.json", done.out)
+    assert mc("replay", spec, trace).code == 0
+    assert mc("replay -p SAFE=true", spec, trace).code == 12
+    monkeypatch.setattr("sys.stdin", io.StringIO("c\n"))
+    assert "balance: 0 -> -1" in mc("debug --trace", trace, spec).out
+    assert "Bank.withdraw (bank.py:18)" in mc("check --cross-check off --report html", spec).out
+
+
+@pytest.mark.parametrize("flags", ["", "--keep-going", "--max-depth 2", "--max-states 3"])
+@pytest.mark.parametrize("members", ["", UNDECIDABLE])
+def test_nothing_is_reported_that_needs_an_exhaustive_search(flags, members, mc, write):
+    spec = write("bank.py", BANK + members)
+    done = mc(f"check -p SAFE=true --json {flags}", spec)
+    assert (done.code, done.json["complete"], "safe_depth" in done.json) == (20, False, False)
+    assert set(done.verdicts.values()) == {"inconclusive"}
+    text = mc(f"check -p SAFE=true {flags}", spec).out
+    assert not any(word in text for word in ("hold ", "holds", "unreached", "never", "--hunt"))
+
+
+def test_claims_about_steps_and_behaviours_are_not_checked(mc, write):
+    done = mc("check -p SAFE=true --json", write("bank.py", BANK + UNDECIDABLE))
+    reasons = {claim["name"]: claim["reason"] for claim in done.json["properties"]}
+    assert reasons == {"solvent": "merged-paths", "falls": "not-by-paths", "pays": "not-by-paths"}
+
+
+@pytest.mark.parametrize("command", ["simulate", "check --hunt", "why", "check --report dot"])
+def test_a_command_that_copies_states_says_so(command, mc, write):
+    done = mc(f"{command} -p SAFE=true", write("bank.py", BANK))
+    assert (done.code, "this command copies states" in done.flat) == (150, True)
+
+
+@pytest.mark.parametrize(
+    ("manifest", "code"),
+    [
+        ('time = "fast"\nviolated = { solvent = 6 }', 0),
+        ('time = "fast"\nviolated = { solvent = 5 }', 1),
+        ('holds = ["solvent"]', 1),
+        ("holds = []\nviolated = { solvent = 6 }", 1),
+    ],
+)
+def test_a_manifest_can_expect_only_the_violation(manifest, code, mc, write):
+    spec = write("bank.py", BANK)
+    assert mc("gate --write --yes", spec).code == 0
+    digest = spec.with_suffix(".toml").read_text().partition("\n")[0]
+    write("bank.toml", f"{digest}\n[models.default]\n{manifest}\n")
+    assert min(mc("gate --fresh", spec).code, 1) == code
+
+
+def test_the_gate_neither_records_nor_accepts_the_absence_of_a_violation(mc, write):
+    spec = write("bank.py", BANK.replace("SAFE = False", "SAFE = True"))
+    assert mc("gate --write --yes", spec).code == 20
+    assert not spec.with_suffix(".toml").exists()
+    write("bank.toml", '[models.default]\nholds = ["solvent"]\n')
+    assert mc("gate", spec).code == 20
+
+
+@pytest.mark.parametrize(
+    ("body", "members", "expected"),
+    [
+        ("await self.loop.create_future()", "", {"deadlock": 1}),
+        ("await asyncio.sleep(0)\nassert self.n", "", {"evaluation": 2}),
+        ("await asyncio.open_connection('localhost', 1)", "", {"evaluation": 1}),
+        ("self.n = oneof([0, 1]) + oneof({0, 2})", "", {"small": 1}),
+        ("require(False)\nself.n = 3", "", {"deadlock": 0}),
+        ("self.m = 2", "m: Annotated[int, Interval(ge=0, le=1)] = 0", {"evaluation": 1}),
+        (
+            "self.bag[1] += 1\nself.bag[1] -= 1\nawait asyncio.sleep(0)\nself.n = 3 * len(self.bag)",
+            "bag: Counter[int] = Counter()",
+            {},
+        ),
+        (
+            "self.n = 1",
+            "@action(timeout=True)\ndef late(self) -> None:\n    require(not self.n)\n    self.n = 3",
+            {},
+        ),
+        (
+            "self.waits = [self.loop.create_future() for _ in 'ab']\nself.n = await self.waits[1]",
+            """
+            waits: list[asyncio.Future] = []
+            @action
+            def answer(self, wait: asyncio.Future) -> None:
+                require(wait in self.waits and not wait.done())
+                wait.set_result(3)
+            """,
+            {"small": 3},
+        ),
+        (
+            "self.turns = itertools.cycle([0, 0, 1])\nwhile not next(self.turns):\n"
+            "    await asyncio.sleep(0)\nself.n = 3",
+            "turns: object = None",
+            {"small": 3},
+        ),
+    ],
+    ids=[
+        *("deadlock", "assert", "network", "choices", "guard", "bound", "zero count", "timeout"),
+        *("object as argument", "no key"),
+    ],
+)
+def test_a_step_means_what_it_does_with_stored_states(body, members, expected, mc, write):
+    spec = write("s.py", one_task(body, members))
+    done = mc(f"check {QUICK}", spec)
+    assert violations(done) == expected
+    if expected:
+        assert mc("replay", spec, write("trace.json", done.out)).code == 0
+
+
+def test_a_generator_needs_no_event_loop(mc, write):
+    text = f"""{HEAD}
+def numbers():
+    yield from range(4)
+
+class S(Spec):
+    source: object
+    n: int = 0
+
+    @init
+    def start(self) -> None:
+        self.source = numbers()
+
+    @action
+    def take(self) -> None:
+        self.n = next(self.source)
+
+    @invariant
+    def small(self) -> bool:
+        return self.n < 2
+"""
+    assert violations(mc(f"check {QUICK}", write("s.py", text))) == {"small": 3}
+
+
+def test_a_violation_that_other_paths_have_caused_is_not_reported(mc, write):
+    body = "RUNS.append(0)\nself.n = 3 * (len(RUNS) > 1)"
+    members = "@action\ndef other(self) -> None:\n    require(self.n == 0)\n    self.n = -1"
+    done = mc("check --json", write("s.py", one_task(body, members, "RUNS = []")))
+    assert (done.code, done.json["reason"]) == (20, "cross-check")
+    assert "did not recur" in done.text
+
+
+def test_a_path_that_cannot_be_repeated_is_rejected(mc, write):
+    body = "RUNS.append(0)\nassert len(RUNS) == 1\nawait asyncio.sleep(0)"
+    done = mc("check", write("s.py", one_task(body, top="RUNS = []")))
+    assert (done.code, "MC404" in done.text) == (150, True)
+
+
+def test_a_task_that_never_suspends_is_rejected(mc, write):
+    done = mc("check", write("s.py", one_task("while True:\n    pass")))
+    assert (done.code, "MC406" in done.text) == (150, True)
+
+
+def test_a_path_beyond_the_limit_ends_the_search_with_a_note(mc, write, monkeypatch):
+    monkeypatch.setattr(paths, "MAX_PATH_LENGTH", 20)
+    body = "while True:\n    self.n -= 1\n    await asyncio.sleep(0)"
+    done = mc("check --json", write("s.py", one_task(body)))
+    assert (done.code, done.json["reason"], done.json["depth"]) == (20, "max-depth", 20)
+    assert "a path may have at most" in done.text
