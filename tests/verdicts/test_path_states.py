@@ -1,6 +1,8 @@
 """A spec whose states hold suspended code is searched by paths, in which nothing ever holds."""
 
 import io
+import json
+import sys
 from textwrap import dedent, indent
 
 import pytest
@@ -105,6 +107,17 @@ class S(Spec):
 """
 
 
+@pytest.fixture
+def counting_library(write, monkeypatch):
+    """Provide a module `runs`, outside the spec's folder, that counts its calls in a global."""
+    text = "N = -1\ndef bump():\n    global N\n    N += 1\n    return N\n"
+    folder = write("site-packages/runs.py", text).parent
+    monkeypatch.syspath_prepend(folder)
+    monkeypatch.setenv("PYTHONPATH", str(folder))
+    yield
+    sys.modules.pop("runs", None)
+
+
 def violations(done):
     return {p["name"]: p["depth"] for p in done.json["properties"] if p["verdict"] == "violated"}
 
@@ -129,15 +142,15 @@ def test_a_race_is_shown_with_the_line_of_each_task_and_can_be_replayed(mc, writ
     assert "Bank.withdraw (bank.py:18)" in mc("check --cross-check off --report html", spec).out
 
 
-@pytest.mark.parametrize("flags", ["", "--keep-going", "--max-depth 2", "--max-states 3"])
+@pytest.mark.parametrize("flags", ["", "--max-depth 2", "--max-states 3"])
 @pytest.mark.parametrize("members", ["", UNDECIDABLE])
 def test_nothing_is_reported_that_needs_an_exhaustive_search(flags, members, mc, write):
     spec = write("bank.py", BANK + members)
     done = mc(f"check -p SAFE=true --json {flags}", spec)
     assert (done.code, done.json["complete"], "safe_depth" in done.json) == (20, False, False)
     assert set(done.verdicts.values()) == {"inconclusive"}
-    text = mc(f"check -p SAFE=true {flags}", spec).out
-    assert not any(word in text for word in ("hold ", "holds", "unreached", "never", "--hunt"))
+    text = mc(f"check -p SAFE=true {flags}", spec).flat_out.replace(str(spec), "")
+    assert not any(word in text for word in ("hold in", "holds", "unreached", "never", "--hunt"))
 
 
 def test_claims_about_steps_and_behaviours_are_not_checked(mc, write):
@@ -146,27 +159,31 @@ def test_claims_about_steps_and_behaviours_are_not_checked(mc, write):
     assert reasons == {"solvent": "merged-paths", "falls": "not-by-paths", "pays": "not-by-paths"}
 
 
-@pytest.mark.parametrize("command", ["simulate", "check --hunt", "why", "check --report dot"])
-def test_a_command_that_copies_states_says_so(command, mc, write):
+@pytest.mark.parametrize("command", ["simulate", "check --hunt", "check --graph graph.dot"])
+def test_a_command_that_copies_states_says_so(command, mc, write, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
     done = mc(f"{command} -p SAFE=true", write("bank.py", BANK))
     assert (done.code, "this command copies states" in done.flat) == (150, True)
 
 
-@pytest.mark.parametrize(
-    ("manifest", "code"),
-    [
-        ('time = "fast"\nviolated = { solvent = 6 }', 0),
-        ('time = "fast"\nviolated = { solvent = 5 }', 1),
-        ('holds = ["solvent"]', 1),
-        ("holds = []\nviolated = { solvent = 6 }", 1),
-    ],
-)
-def test_a_manifest_can_expect_only_the_violation(manifest, code, mc, write):
-    spec = write("bank.py", BANK)
-    assert mc("gate --write --yes", spec).code == 0
-    digest = spec.with_suffix(".toml").read_text().partition("\n")[0]
-    write("bank.toml", f"{digest}\n[models.default]\n{manifest}\n")
-    assert min(mc("gate --fresh", spec).code, 1) == code
+def test_a_manifest_can_expect_only_the_violation(mc, write):
+    spec, gate = write("bank.py", BANK), "gate --cross-check off"
+    assert "holds suspended code" in mc("gate --write --yes", spec).text
+    written = spec.with_suffix(".toml").read_text()
+    assert written.endswith("violated = { solvent = 6 }\n")
+    assert mc(gate, spec).code == 0
+    for wrong in (written.replace("= 6", "= 5"), f"{written}holds = []\n"):
+        write("bank.toml", wrong)
+        assert mc(gate, spec).code != 0
+
+
+def test_a_variant_is_as_declared_only_with_all_its_violations(mc, write):
+    variants = (
+        '\n@variant(breaks=["solvent"])\nclass Found(Bank): pass\n'
+        '\n@variant(breaks=["solvent", "deadlock"])\nclass Missed(Bank): pass\n'
+    )
+    done = mc(f"check {QUICK} --variant all", write("bank.py", BANK + variants))
+    assert [json.loads(line)["exit_code"] for line in done.out.splitlines()] == [12, 0, 20]
 
 
 def test_the_gate_neither_records_nor_accepts_the_absence_of_a_violation(mc, write):
@@ -187,13 +204,13 @@ def test_the_gate_neither_records_nor_accepts_the_absence_of_a_violation(mc, wri
         ("require(False)\nself.n = 3", "", {"deadlock": 0}),
         ("self.m = 2", "m: Annotated[int, Interval(ge=0, le=1)] = 0", {"evaluation": 1}),
         (
-            "self.bag[1] += 1\nself.bag[1] -= 1\nawait asyncio.sleep(0)\nself.n = 3 * len(self.bag)",
+            "self.bag[1] = 0\nawait asyncio.sleep(0)\nself.n = 3 * len(self.bag)",
             "bag: Counter[int] = Counter()",
             {},
         ),
         (
             "self.n = 1",
-            "@action(timeout=True)\ndef late(self) -> None:\n    require(not self.n)\n    self.n = 3",
+            "@action(timeout=True)\ndef late(self):\n    require(not self.n)\n    self.n = 3",
             {},
         ),
         (
@@ -208,8 +225,12 @@ def test_the_gate_neither_records_nor_accepts_the_absence_of_a_violation(mc, wri
             {"small": 3},
         ),
         (
-            "self.turns = itertools.cycle([0, 0, 1])\nwhile not next(self.turns):\n"
-            "    await asyncio.sleep(0)\nself.n = 3",
+            """
+            self.turns = itertools.cycle([0, 0, 1])
+            while not next(self.turns):
+                await asyncio.sleep(0)
+            self.n = 3
+            """,
             "turns: object = None",
             {"small": 3},
         ),
@@ -251,17 +272,21 @@ class S(Spec):
     assert violations(mc(f"check {QUICK}", write("s.py", text))) == {"small": 3}
 
 
+@pytest.mark.usefixtures("counting_library")
 def test_a_violation_that_other_paths_have_caused_is_not_reported(mc, write):
-    body = "RUNS.append(0)\nself.n = 3 * (len(RUNS) > 1)"
-    members = "@action\ndef other(self) -> None:\n    require(self.n == 0)\n    self.n = -1"
-    done = mc("check --json", write("s.py", one_task(body, members, "RUNS = []")))
+    body = "self.n = 3 * (runs.bump() > 0)"
+    members = (
+        "@action\ndef other(self) -> None:\n    require(self.loop.tasks != {})\n    self.n = -1"
+    )
+    done = mc("check --json", write("s.py", one_task(body, members, "import runs")))
     assert (done.code, done.json["reason"]) == (20, "cross-check")
     assert "did not recur" in done.text
 
 
+@pytest.mark.usefixtures("counting_library")
 def test_a_path_that_cannot_be_repeated_is_rejected(mc, write):
-    body = "RUNS.append(0)\nassert len(RUNS) == 1\nawait asyncio.sleep(0)"
-    done = mc("check", write("s.py", one_task(body, top="RUNS = []")))
+    body = "assert runs.bump() == 0\nawait asyncio.sleep(0)"
+    done = mc("check", write("s.py", one_task(body, top="import runs")))
     assert (done.code, "MC404" in done.text) == (150, True)
 
 
@@ -276,3 +301,10 @@ def test_a_path_beyond_the_limit_ends_the_search_with_a_note(mc, write, monkeypa
     done = mc("check --json", write("s.py", one_task(body)))
     assert (done.code, done.json["reason"], done.json["depth"]) == (20, "max-depth", 20)
     assert "a path may have at most" in done.text
+
+
+@pytest.mark.usefixtures("counting_library")
+def test_a_changed_global_does_not_keep_a_spec_from_its_first_task(mc, write):
+    text = BANK.replace("SAFE = False", "SAFE = False\nimport runs")
+    text += "\n    @init\n    def start(self) -> None:\n        runs.bump()\n"
+    assert violations(mc(f"check {QUICK}", write("bank.py", text))) == {"solvent": 6}

@@ -1,7 +1,7 @@
 """Search a spec whose states are paths (`engines/python/paths/`), for violations only.
 
 `search_paths` is the only way from such a spec to a result, since `TransitionSystem` refuses it.
-Its one `return` withdraws everything that would need an exhaustive search, and so the only verdicts
+Its only `return` withdraws everything that would need an exhaustive search, so the only verdicts
 are `violated` and inconclusive.
 
 The search is breadth first.  Random paths then test its keys: another path to the same state must
@@ -33,6 +33,7 @@ from modelcheck.runner import spec_loading
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, withdraw
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.quoting import quote_names
 
 if TYPE_CHECKING:
     from modelcheck.compiler.options import CompileOptions
@@ -89,7 +90,10 @@ def search_paths(
     with model.activate():
         result = conclude(search.find_violations(), deadline)
     reason = Reason.MERGED if result.is_search_finished else result.stopped or Reason.MERGED
-    note = _TOO_LONG if is_capped and reason is Reason.DEPTH else result.note
+    notes = [result.note, _TOO_LONG if is_capped and reason is Reason.DEPTH else None]
+    if unreadable := sorted(model.fingerprinter.unreadable):
+        notes.append(f"states that hold a {quote_names(unreadable)} were never merged")
+    note = "; ".join(filter(None, notes)) or None
     result = replace(result, note=note, assumptions=check_assumptions(spec.program))
     return _with_unchecked_claims(withdraw(result, reason), model, options.properties)
 

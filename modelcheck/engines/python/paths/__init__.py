@@ -1,7 +1,7 @@
 """States as paths, for specs whose states hold suspended code and so cannot be copied.
 
 A state is the sequence of steps that leads to it, and each transition runs that whole sequence on a
-new instance, as in VeriSoft (Godefroid, "Model checking for programming languages using VeriSoft").
+new instance, as in stateless model checking.
 A key of the live objects prunes the search.  It may merge states that differ, which loses bugs but
 invents none.  So a search of this model is never exhaustive: see `runner/drivers/paths.py`.
 

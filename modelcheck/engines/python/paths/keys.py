@@ -107,6 +107,7 @@ _ITERABLES: Final[Sequence[PyObject]] = (
     *([], (), range(1), "", b"", set(), collections.deque()),
     *({}, {}.values(), {}.items()),
 )
+_EXCEPTIONS: Final = (BaseException, BaseExceptionGroup, AttributeError)
 _READERS: Final[Mapping[type, _Reader]] = {
     # Collections, and subclasses of scalars
     list: list.copy,
@@ -116,7 +117,8 @@ _READERS: Final[Mapping[type, _Reader]] = {
     collections.OrderedDict: lambda mapping: [*collections.OrderedDict.items(mapping)],
     collections.defaultdict: lambda mapping: (mapping.default_factory, *_entries(mapping)),
     collections.deque: lambda items: (items.maxlen, *collections.deque.__iter__(items)),
-    range: _attributes("start", "stop", "step"),
+    **dict.fromkeys((range, slice), _attributes("start", "stop", "step")),
+    **{type(view): gc.get_referents for view in ({}.keys(), {}.values(), {}.items())},
     bytearray: lambda data: [bytes(data)],
     array.array: lambda items: (items.typecode, items.tobytes()),
     int: lambda number: [int.__repr__(number)],
@@ -147,7 +149,7 @@ _READERS: Final[Mapping[type, _Reader]] = {
     **dict.fromkeys((types.CellType, types.MappingProxyType, types.GenericAlias), gc.get_referents),
     # Others
     **dict.fromkeys((object, types.SimpleNamespace, types.TracebackType), _nothing),
-    BaseException: _attributes("args", "__cause__", "__context__"),
+    **dict.fromkeys(_EXCEPTIONS, _attributes("args", "__cause__", "__context__")),
     OSError: _attributes("args", "__cause__", "__context__", "filename"),
     StopIteration: _attributes("value"),
     weakref.ref: lambda reference: (weakref.ref.__call__(reference), reference.__callback__),
@@ -160,7 +162,15 @@ _READERS: Final[Mapping[type, _Reader]] = {
     logging.Logger: _attributes("name"),
     **dict.fromkeys((io.BytesIO, io.StringIO), lambda file: (file.getvalue(), file.tell())),
     **dict.fromkeys(
-        (itertools.count, decimal.Decimal, dt.date, dt.datetime, dt.timedelta),
+        (
+            itertools.count,
+            decimal.Decimal,
+            decimal.Context,
+            dt.date,
+            dt.datetime,
+            dt.timedelta,
+            dt.timezone,
+        ),
         lambda obj: [repr(obj)],
     ),
 }
@@ -201,7 +211,7 @@ def _reader(cls: type) -> _Reader:
     adds_dict = cls.__dictoffset__ != 0 and base.__dictoffset__ == 0
     added_words = len(slots) + int(adds_weak_references) + int(adds_dict)
     if cls.__basicsize__ - base.__basicsize__ > _WORD_BYTES * added_words:
-        raise _UnreadableError
+        raise _UnreadableError(cls.__name__)
     read_base = _READERS[base]
     has_dict = base not in _WITHOUT_DICT and any("__dict__" in vars(each) for each in cls.__mro__)
     if not (slots or has_dict):
@@ -226,6 +236,8 @@ class Fingerprinter:
         classes = [obj for obj in pinned.values() if issubclass(type(obj), type)]
         self._pinned = pinned | {id(obj): obj for cls in classes for obj in vars(cls).values()}
         self._reader = functools.lru_cache(4096)(_reader)
+        self.unreadable: set[str] = set()
+        """The names of the classes that have left a graph without a key."""
 
     def key(self, *roots: object) -> bytes | None:
         """Return the key of all that `roots` reach, or `None` if a part cannot be read.
@@ -234,7 +246,10 @@ class Fingerprinter:
         """
         try:
             tokens = self._tokens(roots, {}, 0)
-        except (_UnreadableError, RecursionError):
+        except _UnreadableError as error:
+            self.unreadable.add(*error.args)
+            return None
+        except RecursionError:
             return None
         return hashlib.blake2b(marshal.dumps(tokens, _MARSHAL_VERSION), digest_size=16).digest()
 

@@ -91,7 +91,8 @@ class PathModel(Model):
         return module_signature(self.module)
 
     @cached_property
-    def _fingerprinter(self) -> Fingerprinter:
+    def fingerprinter(self) -> Fingerprinter:
+        """Pins the modules that are imported when it is first used."""
         modules = [getattr(module, "__dict__", {}) for module in [*sys.modules.values()]]
         return Fingerprinter([*self.description.namespaces, *modules])
 
@@ -196,7 +197,7 @@ class PathModel(Model):
         if isinstance(outcome, StepError):
             return Transition(*move, FailedPath(outcome.message, None, path)), run.widths
         with self.description.import_scope:
-            key = self._fingerprinter.key(run.instance, run.context)
+            key = self.fingerprinter.key(run.instance, run.context)
         self._last = path, run
         return Transition(*move, PathState(key or path, path)), run.widths
 

@@ -178,7 +178,7 @@ class Run:
     def _ordered(self, members: Iterable[PyObject]) -> list[PyObject]:
         if is_a(members, (set, frozenset, SetMembers)):
             return sorted(members, key=self._description.control.key)
-        return self.call(list, members)
+        return [*members]
 
     def _pick(self, options: Sequence[PyObject], index: int) -> PyObject:
         if index >= len(options):  # Only in a path that is not repeatable.
