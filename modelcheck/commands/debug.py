@@ -92,9 +92,9 @@ def _prepare_on_path(
         method, arguments = run.begin(path[-1] if path else PathMove(INIT_ACTION))
     else:
         method, wanted = model.description.methods[claim], binding_values(loaded.binding)
-        bindings = (objects or [] for _, objects in model.bindings(run, method))
+        bindings = (objects or () for _, objects in model.bindings(run, method))
         show = run.display().value
-        arguments = next((row for row in bindings if (*map(show, row),) == wanted), [])
+        arguments = next((row for row in bindings if (*map(show, row),) == wanted), ())
 
     def state() -> State | None:
         shown = run.display().state()

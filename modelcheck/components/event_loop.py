@@ -161,6 +161,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         """Return a pending future, which an action may complete."""
         return _Future(loop=self)
 
+    # pyrefly: ignore[bad-override]  # The options vary by version.
     def create_task(self, coro: Coroutine[Any, Any, _T], **options: Any) -> _Task[_T]:  # noqa: ANN401  # they vary by version
         """Schedule a coroutine.  As in asyncio, the task keeps its exception for who awaits it."""
         number = next(number for number in count() if number not in self.tasks)

@@ -103,9 +103,10 @@ def _attributes(*names: str) -> _Reader:
     return lambda obj: [getattr(obj, name) for name in names]
 
 
+_VIEWS: Final = ({0: 0}.keys(), {0: 0}.values(), {0: 0}.items())
 _ITERABLES: Final[Sequence[PyObject]] = (
     *([], (), range(1), "", b"", set(), collections.deque()),
-    *({}, {}.values(), {}.items()),
+    *_VIEWS,
 )
 _EXCEPTIONS: Final = (BaseException, BaseExceptionGroup, AttributeError)
 _READERS: Final[Mapping[type, _Reader]] = {
@@ -118,7 +119,7 @@ _READERS: Final[Mapping[type, _Reader]] = {
     collections.defaultdict: lambda mapping: (mapping.default_factory, *_entries(mapping)),
     collections.deque: lambda items: (items.maxlen, *collections.deque.__iter__(items)),
     **dict.fromkeys((range, slice), _attributes("start", "stop", "step")),
-    **{type(view): gc.get_referents for view in ({}.keys(), {}.values(), {}.items())},
+    **{type(view): gc.get_referents for view in _VIEWS},
     bytearray: lambda data: [bytes(data)],
     array.array: lambda items: (items.typecode, items.tobytes()),
     int: lambda number: [int.__repr__(number)],

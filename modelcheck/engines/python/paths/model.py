@@ -29,6 +29,7 @@ from modelcheck.engines.python.spec_model import module_signature
 from modelcheck.engines.python.tier import choices, errors
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
+from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import Place
 from modelcheck.runtime.description import ActionGuards, MethodDescription, SpecDescription
@@ -75,7 +76,7 @@ class PathModel(Model):
     def __init__(self, program: Program, description: SpecDescription) -> None:
         self.module, self.description = program.module, description
         self._blueprint = Blueprint(description, self.module.field_names())
-        self._guards = cache(program.guards or (lambda _: ActionGuards()))
+        self._guards = cache(program.guards or _no_guards)
         self._locator = choices.Locator(description.sources, description.init.span.path)
         self._output = choices.OutputLimiter()
         self._last: tuple[Path, Run] | None = None
@@ -208,7 +209,7 @@ class PathModel(Model):
         """
         run, steps = self.run(()), list[Step]()
         for move in path:
-            run.labels = labels = []
+            run.labels = labels = list[Value]()
             outcome = self._take(run, move)
             run.labels = None
             if outcome is None:
@@ -219,11 +220,11 @@ class PathModel(Model):
             has_state = error is None or error.state is not None
             steps.append(
                 Step(
-                    action and action.name,
+                    None if action is None else action.name,
                     tuple(zip(names, labels, strict=False)),
                     tuple(labels[len(names) :]),
                     run.display().state() if has_state else None,
-                    error and error.message,
+                    None if error is None else error.message,
                 )
             )
             if error is not None:
@@ -292,7 +293,8 @@ class PathModel(Model):
         """Return the indexes and the objects of each binding; no objects if a domain raises."""
         bindings: list[tuple[tuple[int, ...], list[PyObject] | None]] = [((), [])]
         for _ in method.domains:
-            shorter, bindings = bindings, []
+            shorter = bindings
+            bindings = []
             for indexes, earlier in shorter:
                 if earlier is None:
                     bindings.append((indexes, None))
@@ -317,6 +319,10 @@ class PathModel(Model):
 
     def claims(self, names: frozenset[str] | None, /) -> PathClaims:
         return PathClaims(self, names)
+
+
+def _no_guards(_action: str) -> ActionGuards:
+    return ActionGuards()
 
 
 def _sort_key(obj: PyObject, depth: int = _SORT_KEY_DEPTH) -> Place:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextvars import Context
 from copy import deepcopy
 from operator import attrgetter
@@ -120,7 +120,8 @@ class Run:
 
     def begin(self, move: Move) -> tuple[MethodDescription, list[PyObject]]:
         """Return the method and the arguments of a move, and follow its choices from now on."""
-        method, self.widths = self._blueprint.method(move.action), []
+        method = self._blueprint.method(move.action)
+        self.widths = []
         arguments = self.arguments(method, move.arguments)
         self._script = move.choices
         return method, arguments
@@ -166,7 +167,7 @@ class Run:
         """Return the values of the parameter after `earlier`.  Raises: what its domain raises."""
         domain = method.domains[len(earlier)]
         if not callable(domain.values):
-            return [obj if type(obj).__hash__ else deepcopy(obj) for obj in domain.values]
+            return [obj if is_a(obj, Hashable) else deepcopy(obj) for obj in domain.values]
         members = self._ordered(self.call(domain.values, self.owner(method), *earlier))
         hint = domain.hint
         return [
@@ -199,7 +200,7 @@ class Run:
         index = self._script[position] if position < len(self._script) else 0
         return self._pick(self._ordered(options), index)
 
-    def before(self, *_: object) -> NoReturn:
+    def before(self, *_: object, **__: object) -> NoReturn:
         """Raise `NeedsOtherStates`."""
         raise NeedsOtherStates
 

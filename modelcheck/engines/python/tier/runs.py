@@ -152,7 +152,7 @@ def _instances(description: SpecDescription) -> PythonTierInstances:
     return GraphInstances(description)
 
 
-def _has_event_loop(namespaces: Iterable[Mapping[str, object]]) -> bool:
+def _has_event_loop(namespaces: Iterable[Mapping[str, PyObject]]) -> bool:
     """Return whether the user's modules name a class of event loops that is not asyncio's own."""
     if (asyncio := sys.modules.get("asyncio")) is None:
         return False
