@@ -83,7 +83,9 @@ def test_defaults_and_hidden_fields_are_omitted_unless_they_tell_records_apart(s
 
 @pytest.mark.thorough
 def test_a_plain_object_has_its_attributes_in_the_order_of_its_initialiser() -> None:
-    assert "Node(term=1, alive=True)" in report(PYTHON_TIER)
+    assert "Node(term=1, alive=True)" in report(
+        PYTHON_TIER.replace("all(node.term", "all(node.alive and node.term")
+    )
 
 
 @pytest.mark.thorough
@@ -97,8 +99,8 @@ def test_an_object_is_called_by_its_place_unless_another_equals_it() -> None:
 def test_an_arrow_has_the_payload_and_its_step_has_the_fields(source: str) -> None:
     assert "p0-)p1: Append(term=1, catchup=True) (sent in step 1)" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry</text>" in page
-    assert ">(…term=1, catchup=True)</span>" in page
+    assert ">AppendEntry term=1" in page
+    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
 
 
 def test_json_has_every_field() -> None:
@@ -150,7 +152,7 @@ class Broker(Spec):
 def test_a_request_that_only_updates_an_object_has_an_arrow_and_shows_the_update() -> None:
     page = report(BROKER, "html")
     assert ">Join(2)</text>" in page
-    assert "group…generation: 1 -&gt; 2" in page
+    assert "].generation: 1 -&gt; 2" in page
 
 
 def test_a_drop_that_an_object_counts_is_no_receipt() -> None:
@@ -167,19 +169,70 @@ def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
     source = SPEC.replace("    body: Append", "    body: Append\n    seq: int = 4")
     assert "p0-)p1: Append(term=1, catchup=True), seq=4 (" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry</text>" in page
-    assert ">(…term=1, catchup=True)</span>" in page
+    assert ">AppendEntry term=1" in page
+    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
 
 
 @pytest.mark.thorough
 def test_a_long_label_keeps_a_final_flag_that_is_set() -> None:
-    assert ">(…catchup=True, term=1, " in report(SPEC.replace("Append(1,", "Append(1, 5,"), "html")
+    source = SPEC.replace("Append(1,", "Append(1, 5, (1, 2, 3),")
+    assert ">(…catchup=True, term=1, " in report(source, "html")
 
 
 @pytest.mark.thorough
 def test_receipts_that_differ_only_at_the_end_have_different_labels() -> None:
-    source = SPEC.replace("Append(1, catchup=True,", "Append(1, 5, (1, self.nodes[s].term),")
+    source = SPEC.replace(
+        "Append(1, catchup=True,", "Append(1, 5, (*range(7), self.nodes[s].term),"
+    )
     source = source.replace("all(node.term == 0", "any(node.term == 0")
     source = source.replace("        body = ", "        require(not self.network)\n        body = ")
     first, second = re.findall(r">\(…[^<]*", report(source, "html"))
     assert first != second
+
+
+BALLOTS = """
+from dataclasses import dataclass
+from typing import NamedTuple
+from modelcheck import Spec, action, invariant, require
+
+class Ballot(NamedTuple):
+    round: int
+    node: int
+
+@dataclass(frozen=True)
+class Promise:
+    source: int
+    target: int
+    ballot: Ballot = Ballot(0, 0)
+    accepted: Ballot = Ballot(0, 0)
+
+class Votes(Spec):
+    network: set[Promise] = {Promise(0, 1, Ballot(1, 0))}
+
+    @action
+    def receive(self, message: Promise):
+        require(message in self.network)
+        self.network = {Promise(1, 0, accepted=Ballot(0, 1))}
+
+    @invariant
+    def unanswered(self):
+        return all(message.source == 0 for message in self.network)
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("extra", ["", "\n    ratio: float = 0.5\n"], ids=["compiled", "python"])
+def test_a_step_omits_default_records_and_does_not_repeat_its_long_argument(extra: str) -> None:
+    text = report(BALLOTS + extra)
+    assert "+ Promise(source=1, target=0, accepted=Ballot(0, 1))" in text
+    assert "- (the argument)" in text
+    assert "ballot=Ballot(1, 0)))" in text
+    assert "Ballot(0, 0)" not in text
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("rest", ["", ", accepted=Ballot(0, 0)"])
+def test_a_text_selects_a_step_with_or_without_its_default_records(rest: str) -> None:
+    Path("spec.py").write_text(BALLOTS, encoding="utf-8")
+    text = f"Promise(source=0, target=1, ballot=Ballot(1, 0){rest})"
+    assert modelcheck.load("spec.py").initial_state.take("receive", text).violated_claims

@@ -9,8 +9,8 @@ from itertools import groupby, pairwise, takewhile
 from pathlib import PurePath
 from typing import Final, TypeAlias
 
-from modelcheck.ir.module import Module, Typed
-from modelcheck.ir.values import Value, format_frame, format_value
+from modelcheck.ir.module import Action, Module, Typed
+from modelcheck.ir.values import Record, Value, aliased, format_frame, format_value
 from modelcheck.report import terminal
 from modelcheck.report.phrases import cycle_shift_text, state_text
 from modelcheck.report.traces.choice_labels import (
@@ -24,6 +24,7 @@ from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import ABSENT, StateChange, diff_states
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
@@ -33,7 +34,11 @@ _MIN_PROCESS_CHANGES_WIDTH = 26
 """A step's line stands beside its label only if that leaves the last column this width."""
 _MIN_ACTOR_WIDTH, _MIN_ACTION_WIDTH = 12, 16
 _MAX_ACTION_WIDTH = 28
+_MAX_REPEATED_WIDTH = 36
+"""A longer argument is not written out again among the changes, where it would wrap."""
 _TOTAL_GAP_WIDTH = 6
+_CALL_PIECE: Final = re.compile(r"\w+=\w+\([^()]{1,8}\)\S* ?|[^( ]*[( ]|[^( ]+")
+"""What stays on one line: a short nested record such as `ballot=Ballot(1, 2)`, or else a word."""
 _HEADER = ("step", "who", "action", "what changes")
 
 
@@ -62,10 +67,10 @@ def step_table(
     shown = _elided_rows(module, trace, loop, needed) if is_long else [*range(len(trace.steps))]
     digits = max(len(str(trace.depth)), 3 if is_long else 0)
     number_width = max(4, digits + (0 if loop is None else 2))
-    steps = [trace.steps[row] for row in shown if isinstance(row, int)]
-    heads = _actor_and_action_cells(
-        module, steps, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH
-    )
+    numbers = [row for row in shown if isinstance(row, int)]
+    heads = _heads(module, trace, numbers)
+    actors = {number: who for number, (who, _) in zip(numbers, heads, strict=True)}
+    heads = _wrap_heads(heads, width - number_width - _TOTAL_GAP_WIDTH - _MIN_CHANGES_WIDTH)
     room = width - number_width - _TOTAL_GAP_WIDTH - _MIN_PROCESS_CHANGES_WIDTH
     heads = _with_lines(module, trace, shown, heads, room)
     has_actors = any(actor for actor, _ in heads)
@@ -88,7 +93,8 @@ def step_table(
             if entry in projected:
                 changes = "\n".join(change_text(edit, changes_width) for edit in projected[entry])
             else:
-                changes = _changes_cell(labeler, before, trace.steps[entry], changes_width, paint)
+                step, who = trace.steps[entry], actors[entry]
+                changes = _changes_cell(labeler, before, step, who, changes_width, paint)
             row = (str(entry), *next(head), changes)
         number = _steps_of(entry)[0]
         if number >= first:
@@ -152,11 +158,32 @@ def _mark_loop_row(row: tuple[str, ...], digits: int) -> tuple[str, ...]:
     return (f"| {number:>{digits}}", *others)
 
 
-def _actor_and_action_cells(
-    module: Module, steps: Sequence[Step], width: int
-) -> list[tuple[str, str]]:
-    """Return each step's actor and action, wrapped so that together they fit into `width`."""
-    heads = [_actor_and_action(module, step) for step in steps]
+def _heads(module: Typed, trace: Trace, numbers: Sequence[int]) -> list[tuple[str, str]]:
+    """Return the actor and the action of the steps with these `numbers`, as a diagram has them."""
+    heads = [_actor_and_action(module, trace.steps[number]) for number in numbers]
+    actions = {action.name: action for action in module.actions}
+    if not all(step.action in actions for step in trace.steps[1:]):  # a trace of another class
+        return heads
+    with optional_explanation("the actors of some steps"):
+        # Slow to load, and a check that holds prints no trace.
+        from modelcheck.report.processes.attribution import Attribution
+        from modelcheck.report.processes.step_facts import StepAnalyser
+
+        attribution = Attribution(StepAnalyser(module), trace)
+        for index, number in enumerate(numbers):
+            step, actor = trace.steps[number], attribution.actors[number]
+            if step.action is None or module.acting_instance(step.action):
+                continue
+            action, omitted = actions[step.action], attribution.actor_parameter(number)
+            is_victim = module.processes and action.fault
+            is_record = isinstance(action.acting_value(step.arguments), Record)  # It has no lane.
+            if not (is_victim or is_record or (action.is_by_recipient and omitted == action.by)):
+                heads[index] = actor.name if actor else "", _call_text(action, step, omitted)
+    return heads
+
+
+def _wrap_heads(heads: Sequence[tuple[str, str]], width: int) -> list[tuple[str, str]]:
+    """Wrap the actors and actions of steps so that together they fit into `width`."""
     actor_width = max(len(actor) for actor, _ in heads)
     action_width = min(_MAX_ACTION_WIDTH, max(len(action) for _, action in heads))
     if actor_width + action_width > width:
@@ -197,7 +224,7 @@ def _wrap_call(text: str, width: int) -> str:
     if terminal.has_long_string(text):
         return _wrap_hanging(text, width)
     lines = [""]
-    for piece in re.split(r"(?<=[( ])", text):
+    for piece in _CALL_PIECE.findall(text):
         if len((lines[-1] + piece).rstrip()) <= width or not lines[-1].strip():
             lines[-1] += piece
         else:
@@ -228,27 +255,36 @@ def _actor_and_action(module: Module, step: Step) -> tuple[str, str]:
     # A fault such as `crash(w)` names its actor as the steps of that instance do.
     named = [x.name for x in module.instances(step.state) if who and x.identifier == actor]
     who = named[0] if len(named) == 1 else who
-    others = ", ".join(
-        action.argument_text(name, value)
-        for name, value in step.arguments
-        if name != action.by or action.is_by_recipient
+    return action.actor or who, _call_text(
+        action, step, None if action.is_by_recipient else action.by
     )
-    return action.actor or who, f"{step.action}({others})" if others else step.action
+
+
+def _call_text(action: Action, step: Step, omitted: str | None) -> str:
+    """Return an action with its arguments, except that of the parameter `omitted`."""
+    texts = [action.argument_text(name, value) for name, value in step.arguments if name != omitted]
+    return f"{action.name}({', '.join(texts)})" if texts else action.name
 
 
 def _changes_cell(
-    labeler: ChoiceLabeler, before: Step | None, step: Step, width: int, paint: terminal.Styler
+    labeler: ChoiceLabeler,
+    before: Step | None,
+    step: Step,
+    who: str,
+    width: int,
+    paint: terminal.Styler,
 ) -> str:
     module = labeler.module
     lines = _initial_state_fields(module, step, width) if before is None else []
     if not lines:
         chosen = labeler.label_choices(None if before is None else before.state, step)
         lines = [_wrap_hanging(line, width) for line in choice_lines(chosen)]
-    events = [_wrap_event(line, width) for line in event_lines(module, step)]
+    events = [_wrap_event(line, width) for line in event_lines(module, step, who)]
     lines += events
     if before is not None and before.state is not None and step.state is not None:
         actor = module.acting_instance(step.action, step.arguments)
-        visible = visible_changes(module, before, step)
+        with aliased(_argument_aliases(step)):
+            visible = visible_changes(module, before, step)
         changes = [change_text(x, width) for x in visible if not actor or x.place != actor.name]
         if len(changes) < len(visible):
             changes.append(_wrap_hanging(arrival_text(module, step, before), width))
@@ -257,6 +293,16 @@ def _changes_cell(
         error = _wrap_hanging(f"error: {step.error}", width)
         lines += [paint(line, terminal.Style.BAD) for line in error.splitlines()]
     return "\n".join(lines)
+
+
+def _argument_aliases(step: Step) -> dict[Value, str]:
+    """Return a short text for each long record that the step's row already has as an argument."""
+    records = {name: value for name, value in step.arguments if isinstance(value, Record)}
+    return {
+        record: "(the argument)" if len(records) == 1 else f"(the argument {name})"
+        for name, record in records.items()
+        if len(format_value(record)) > _MAX_REPEATED_WIDTH
+    }
 
 
 def arrival_text(module: Module, step: Step, before: Step | None = None) -> str:
