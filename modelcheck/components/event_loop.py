@@ -155,6 +155,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         return self.call_at(self.now + delay, callback, *args, context=context)
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
+        """Drop a timer.  `TimerHandle.cancel` calls the `_timer_handle_cancelled` of its loop."""
         self.timers = [timer for timer in self.timers if timer is not handle]
 
     def create_future(self) -> asyncio.Future[Any]:

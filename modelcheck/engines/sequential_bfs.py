@@ -120,7 +120,7 @@ class SequentialBFS:
     def _report_violation(self) -> None:
         self._has_new_violation = False
         result = self._untraced_result(Reason.STATES)
-        self._settlement.with_counterexamples(result, self._hits, self._replay_hit)
+        self._settlement.with_counterexamples(result, self._hits, self.replay_hit)
 
     @property
     def _counts(self) -> Prefix:
@@ -292,7 +292,7 @@ class SequentialBFS:
         is_limited, weight = self._options.limits_advice, self.step_weight()
         self._deadline.advice.open(self._expanded, steps, is_limited=is_limited, step_weight=weight)
         result = with_safe_depth(self._untraced_result(stopped))
-        return self._settlement.with_traces(result, self._hits, self._replay_hit)
+        return self._settlement.with_traces(result, self._hits, self.replay_hit)
 
     def _untraced_result(self, stopped: Reason | None) -> Result:
         signature, names, hits = self._model.signature, self._options.properties, self._hits
@@ -338,7 +338,8 @@ class SequentialBFS:
             state_id = self._parents[state_id]
         return path[::-1]
 
-    def _replay_hit(self, located: LocatedHit[_HitLocation]) -> tuple[Trace, Hit]:
+    def replay_hit(self, located: LocatedHit[_HitLocation]) -> tuple[Trace, Hit]:
+        """Return the validated trace of a hit, and the hit at its end."""
         model = self._model
         state_id, last = located.where
         steps = list(map(model.to_step, self._transitions_to(state_id)))

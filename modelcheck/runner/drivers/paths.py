@@ -186,7 +186,7 @@ class _PathSearch(SequentialBFS):
             self._hits.add(hit, len(target.path) - 1, (INIT_ACTION, transition))
         return not (is_excluded or any(hit.kind.has_counterexamples for hit in hits))
 
-    def _replay_hit(self, located: LocatedHit[tuple[int, Transition | None]]) -> tuple[Trace, Hit]:
+    def replay_hit(self, located: LocatedHit[tuple[int, Transition | None]]) -> tuple[Trace, Hit]:
         """Return the trace of a hit.  Raises: `_NotRepeatableError`."""
         state_id, last = located.where
         hit, path = located.hit, self._states[state_id].path if last is None else last.target.path

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import re
 from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -31,6 +32,7 @@ from modelcheck.engines.python.value_conversion import format_exception, to_valu
 from modelcheck.ir import values as val
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.order import class_of, is_a, is_standard_namespace
+from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.structure import PyObject
 
 _MAX_DEPTH: Final = 8
@@ -45,6 +47,7 @@ _NOT_ENTERED: Final = (
     *(asyncio.Future, asyncio.Handle, BaseException, logging.Logger),
     *(type, ModuleType, partial, FunctionType, MethodType),
 )
+_MEMBER: Final = re.compile(r"<member \d+>")
 _SEQUENCES: Final = (list, tuple, deque)
 _COLLECTIONS: Final = (*_SEQUENCES, dict, set, frozenset)
 
@@ -72,14 +75,15 @@ class Display:
 
     def value(self, obj: PyObject, place: str = "") -> Value:
         """Return an object as it is shown at `place`; by default, as an argument or a choice."""
-        if class_of(obj).__hash__ not in (None, object.__hash__):  # It may be an immutable value.
+        has_own_hash = class_of(obj).__hash__ not in (None, object.__hash__)
+        if has_own_hash or obj is None or is_a(obj, Sort):  # It may be an immutable value.
             with suppress(TypeError, RecursionError):
                 return to_value(obj)
         if is_a(obj, (float, bytes)):
             return _atom(repr(obj))
         own_place = self._places.get(id(obj))
-        if own_place not in {None, place} and class_of(obj) is not tuple:
-            return _atom(f"<{own_place}>")
+        if own_place is not None and own_place != place and class_of(obj) is not tuple:
+            return _atom(_reference(own_place))
         parts = _parts(obj) if own_place is not None or not place else {}
         values = {step: self.value(part, place + step) for step, part in parts.items()}
         return self._compound(obj, values) if values or is_a(obj, _COLLECTIONS) else self._leaf(obj)
@@ -132,7 +136,7 @@ class Display:
         waiter, awaited = future._fut_waiter, "its turn"  # noqa: SLF001
         if waiter is not None and not waiter.done():
             place = self._places.get(id(waiter))
-            awaited = "a future" if place is None else f"<{place}>"
+            awaited = "a future" if place is None else _reference(place)
         parts = (*_position(future.get_coro()), _atom(awaited), future.cancelling())
         return val.Record("Task", ("at", "within", "awaits", "cancels"), parts)
 
@@ -148,7 +152,7 @@ def _parts(obj: PyObject) -> dict[str, PyObject]:
     if is_a(obj, _SEQUENCES):
         return {f"[{position}]": item for position, item in enumerate(obj)}
     if is_a(obj, (set, frozenset)):
-        return {f".<{position}>": member for position, member in enumerate(obj)}
+        return {f".<member {position}>": member for position, member in enumerate(obj)}
     if is_a(obj, _NOT_ENTERED):
         return {}
     attributes = {slot.__name__: read_slot(slot, obj) for slot in slots_of(class_of(obj).__mro__)}
@@ -189,6 +193,11 @@ def _frames(suspended: PyObject) -> Iterator[FrameType]:
         frame, suspended = (getattr(suspended, name) for name in names)
         if frame is not None:
             yield frame
+
+
+def _reference(place: str) -> str:
+    """Return `<place>`, without the positions in sets, which may depend on addresses."""
+    return f"<{_MEMBER.sub('<member>', place)}>"
 
 
 def _name(obj: PyObject) -> str:
