@@ -14,7 +14,7 @@ CANCELS = 1
 
 
 class RepairedCore(RWLock.core):
-    """Counts the holders anew, since a waiter that is cancelled takes 1 from a count of others."""
+    """Recounts the holders, since a waiter that is cancelled takes 1 from a count of others."""
 
     def _wake_up(self) -> None:
         def count(kind: int, waiters: list[asyncio.Future[None]]) -> int:

@@ -1,4 +1,4 @@
-"""The key of a live object graph tells apart pairs of objects that behave differently."""
+"""The key of a live object graph distinguishes pairs of objects that behave differently."""
 
 import asyncio
 import gc
