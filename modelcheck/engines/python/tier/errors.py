@@ -20,10 +20,14 @@ from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime import structure
 from modelcheck.runtime.structure import PyObject
-from modelcheck.source.diagnostic import Diagnostic
+from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
 
 RECURSION_LIMIT: Final = "Python's recursion limit"
+PATHS_HINT: Final = (
+    "this command copies states; `mc check` (without `--hunt` or `--graph`) runs their steps again"
+    " instead, as do `mc debug` and `mc replay` for a trace of the same class"
+)
 
 
 class SharedMutation(Diagnostic):
@@ -124,6 +128,8 @@ class UnsupportedValue(Diagnostic):
     step: str
     problem: str
     instead: str
+    has_suspended_code: bool = False
+    """Whether the state holds a coroutine, a generator, a task or the like."""
 
 
 class StateDependentFormula(Diagnostic):
@@ -212,8 +218,24 @@ def graph_may_help(rejection: Diagnostic) -> bool:
     return isinstance(rejection, SharedMutation | UnsupportedValue)
 
 
+class EventLoopRejection(SpecError):
+    """A step of a spec that has its own event loop is rejected."""
+
+
+def paths_may_help(error: SpecError) -> bool:
+    """Return whether a spec that is rejected with stored states is to be tried with paths.
+
+    A spec with an event loop may be rejected before its first task exists, for something that
+    matters only to a search that copies states, or that could say `holds`.
+    """
+    cause = error.diagnostics[0]
+    if isinstance(error, EventLoopRejection):
+        return isinstance(cause, UnsupportedValue | GlobalMutation)
+    return isinstance(cause, UnsupportedValue) and cause.has_suspended_code
+
+
 class Unfreezable(BaseException):
-    """The state cannot be stored.  `args` holds the problem and the fix.
+    """The state cannot be stored.  `args` are those of `UnsupportedValue`, after the step.
 
     It may pass through spec code, whose `except Exception` must not catch it.
     """

@@ -22,8 +22,11 @@ The tests are in `tests/verdicts/test_object_graphs.py`.  For a new refusal, add
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from contextlib import suppress
+from contextvars import Context
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Final
 
 from modelcheck.engines.python.state_proxies import component_at
@@ -106,7 +109,10 @@ class GraphCopier:
             places = Places(self._heap, numbering.table, self._owner_names[: len(owners)], names)
             culprit = numbering.objects[number]
             self._refuse_saved_local(culprit, error, owners)
-            raise self._refusal(culprit, error, places.names[number])
+            refusal = self._refusal(culprit, error, places.names[number])
+            if any(map(_is_suspended_code, numbering.objects)):
+                raise errors.Unfreezable(refusal.args[0], errors.PATHS_HINT, True)
+            raise refusal
         if self._heap.has_new_address:
             self._check_addresses(roots, names)
         return numbering
@@ -175,3 +181,10 @@ class GraphCopier:
         self._heap.has_new_address = False
         never_copied = self._heap.by_id
         refuse_stored_address(zip(roots, names, strict=True), never_copied)
+
+
+def _is_suspended_code(obj: PyObject) -> bool:
+    """Return whether an object is a coroutine, a generator, a context, a task or a future."""
+    # Without asyncio, there is no future.
+    future = getattr(sys.modules.get("asyncio"), "Future", Context)
+    return is_a(obj, (CoroutineType, GeneratorType, AsyncGeneratorType, Context, future))
