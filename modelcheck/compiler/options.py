@@ -86,6 +86,11 @@ class CompileOptions:
     """Whether long `elif` chains are regrouped.  That needs less stack, but changes the IR."""
     skips_undeclared_components: bool = False
     """Whether components without an annotation are left to CPython, unless they select claims."""
+    repeats_attempt: bool = False
+    """Whether the options above have compiled a similar file, and so are tried first.
+
+    That may give another IR with the same meaning, which must not identify a stored file.
+    """
 
     @property
     def allows_presumptions(self) -> bool:

@@ -110,6 +110,11 @@ def try_lower(
     compiling.  That changes no spec that compiles with them, and rejects none.
     Raises: `ConfigError` if there is no such class.
     """
+    if options.repeats_attempt:
+        options = replace(options, repeats_attempt=False)
+        if isinstance(repeated := attempt(file, name, options).result, Compiled):
+            return repeated
+        options = options.for_reload()
     attempts: list[Attempt] = []
     pending: CompileOptions | None = options.for_first_attempt()
     while pending is not None:

@@ -88,6 +88,8 @@ class Options(SearchFlags):
     result with only that claim for any other violation."""
     on_compiled: Callable[[Any], None] | None = field(default=None, compare=False)
     """Receives a `SharedCode` for each layout and tier of a native search in memory."""
+    first_capacities: Callable[..., Any] | None = field(default=None, compare=False)
+    """Replaces the constructor of `Capacities`, to share an estimate between similar specs."""
     remains: Any = field(default=None, compare=False)
     """The `runner.drivers.searched.Remains` of the search that this one repeats."""
 

@@ -11,7 +11,8 @@ A mutant may hang or crash its process. Even so, every mutation must get exactly
 the run would seem interrupted. A child works in order, so the number of results that it has sent
 identifies the culprit. For example, the child for positions 12 to 23 dies after 3 results. Then
 mutant 15 is recorded as undecided, and 16 to 23 form a batch of the next round. That batch is
-smaller, so the rounds end.
+smaller, so the rounds end. A child also ends after a mutant that has run out of time or memory,
+since that may have left LLVM at work, or a large heap.
 
 Results are reported by position, so their order does not depend on the scheduling.
 
@@ -20,6 +21,7 @@ Tests: `tests/unit/commands/test_mutants.py`, and `tests/cli/process/test_cut_sh
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, suppress
@@ -27,12 +29,18 @@ from dataclasses import replace
 from typing import Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.commands.mutate.operators import find_mutations
-from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation, MutationResult
-from modelcheck.commands.mutate.runner import MutantRunner, check_baseline
-from modelcheck.compiler.options import DEFAULT_OPTIONS, CompileOptions
+from modelcheck.commands.mutate.report import (
+    Mutant,
+    MutantStatus,
+    Mutation,
+    MutationResult,
+    Obstacle,
+)
+from modelcheck.commands.mutate.runner import Baseline, MutantRunner, check_baseline
+from modelcheck.compiler.options import CompileOptions
 from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import default_workers
-from modelcheck.host.supervisor import keep, run_in_parallel
+from modelcheck.host.supervisor import ChildCrash, ChildOverrun, keep, run_in_parallel
 from modelcheck.ir.module import Typed
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.manifests.parser import manifest_path, read_manifest
@@ -43,8 +51,7 @@ from modelcheck.runner.isolation import call_isolated
 from modelcheck.runner.request import SpecRequest, ignore_note
 from modelcheck.runner.spec_loading import RejectedSpec, Target
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.interpreter.environment import Presumptions
-from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
@@ -54,6 +61,8 @@ ProgressCallback: TypeAlias = Callable[[int, int], None]
 
 _BATCH_SIZE: Final = 12
 """Mutants per child.  Each child loads the spec again, but smaller batches balance better."""
+
+_EXHAUSTED_RESOURCES: Final = frozenset({Obstacle.BUDGET, Reason.TIME, Reason.MEMORY})
 
 
 @frozen(kw_only=True)
@@ -80,12 +89,11 @@ class _MutationPlan:
     mutations: tuple[Mutation, ...]
     floor: int | None
     """The minimum score in percent, if there is one."""
-    cutoff: Reason | None
-    """The limit that ended the check of the unchanged spec, if any."""
-    limits: Limits
-    """The limits for each mutant."""
-    presumptions: Presumptions
-    """The compiler's guesses (see `runner/speculation.py`), which each child must repeat."""
+    baseline: Baseline
+    options: CompileOptions
+    """Those that have compiled it, with the guesses (see `runner/speculation.py`) to repeat."""
+    seconds: float
+    """The CPU time of planning."""
 
 
 class _Checked(NamedTuple):
@@ -202,24 +210,33 @@ class _Scheduler:
             self._report_progress()
 
         leftovers: list[_Batch] = []
+        reaped_s = _reaped_children_s()
         with closing(run_in_parallel(_run_batch, tasks, processes, sent, collect)) as ended:
-            for task, _ in ended:  # The number of results tells whether the child crashed.
-                batch = batches[task]
-                unfinished = batch.positions[len(sent.pop(task)) :]
+            for task, crash in ended:
+                batch, results = batches[task], cast("Sequence[_Checked]", sent.pop(task))
+                unfinished = batch.positions[len(results) :]
+                # Children are reaped one at a time, each just before it is yielded.
+                before_s, reaped_s = reaped_s, _reaped_children_s()
+                if unfinished and crash is not None:
+                    lost_s = reaped_s - before_s - sum(checked.seconds for checked in results)
+                    self._record_crash(batch.spec_index, unfinished[0], crash, max(0.0, lost_s))
+                    unfinished = unfinished[1:]
                 if unfinished:
-                    self._record_crash(batch.spec_index, unfinished[0])
-                if len(unfinished) > 1:
-                    leftovers.append(_Batch(batch.spec_index, unfinished[1:]))
+                    leftovers.append(_Batch(batch.spec_index, unfinished))
                 yield batch
         return leftovers
 
     def _report_progress(self) -> None:
         self._observer(sum(map(len, self._checked.values())), self._total)
 
-    def _record_crash(self, spec_index: int, position: int) -> None:
+    def _record_crash(
+        self, spec_index: int, position: int, crash: ChildCrash, seconds: float
+    ) -> None:
         """Record as undecided a mutant that has crashed its child, or overrun a limit."""
-        mutant = Mutant(self._plans[spec_index].mutations[position], MutantStatus.UNDECIDED)
-        self._record(spec_index, position, _Checked(mutant, seconds=0.0))
+        mutation = self._plans[spec_index].mutations[position]
+        reason = Reason(crash.limit.value) if isinstance(crash, ChildOverrun) else Obstacle.CRASH
+        mutant = Mutant(mutation, MutantStatus.UNDECIDED, reason=reason, detail=str(crash))
+        self._record(spec_index, position, _Checked(mutant, seconds))
 
     def _record(self, spec_index: int, position: int, checked: _Checked) -> None:
         """Store and announce a result, unless it is known: every poll sees it again."""
@@ -228,22 +245,33 @@ class _Scheduler:
             self._on_mutant(checked.mutant)
 
 
+def _reaped_children_s() -> float:
+    """Return the CPU time of all children that have ended; 0 on Windows."""
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 def _result(plan: _MutationPlan, done: list[_Checked], request: MutateRequest) -> MutationResult:
     """Return the result of a spec, after the notes on what has cut it short."""
     mutants = tuple(checked.mutant for checked in done)
-    if plan.cutoff is not None:
-        why = inconclusive_reason_text(plan.cutoff)
+    cutoff, reasons = plan.baseline.cutoff, {mutant.reason for mutant in mutants}
+    if cutoff is not None:
+        why = inconclusive_reason_text(cutoff)
         request.on_note(f"the check of {plan.spec} itself is incomplete: {why}")
-    implicit_limit = None if request.limits.states else plan.limits.states
-    if implicit_limit and any(mutant.status is MutantStatus.UNDECIDED for mutant in mutants):
+    if Reason.STATES in reasons and not request.limits.states:
+        states = plan.baseline.limits.states
         request.on_note(
-            f"a mutant is undecided after {implicit_limit:,} states; `--max-states` sets this limit"
+            f"a mutant is undecided after {states:,} states; `--max-states` sets this limit"
         )
-    cutoff = plan.cutoff
+    if spent := [each.seconds for each in done if each.mutant.reason is Obstacle.BUDGET]:
+        request.on_note(
+            f"a mutant is undecided after {max(spent):.1f} s of CPU time; "
+            "`--time` or `--max-states` replaces this limit"
+        )
     if len(done) < len(plan.mutations):  # Only Ctrl-C leaves a mutation without a result.
         cutoff = Reason.INTERRUPTED
         request.on_note(f"interrupted after {len(done)} of {len(plan.mutations)} mutants")
-    seconds = sum(checked.seconds for checked in done)
+    seconds = plan.seconds + sum(checked.seconds for checked in done)
     return MutationResult(plan.spec, plan.module, plan.source, mutants, seconds, plan.floor, cutoff)
 
 
@@ -258,6 +286,7 @@ def _plan_mutations(target: Target, request: MutateRequest) -> _MutationPlan | R
 
 def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
     """Check the unchanged spec, and list its mutations.  Raises: `SpecError`; `ConfigError`."""
+    start = time.process_time()
     parameters = spec_loading.merge_model_parameters(target, request.parameters, request.model)
     file, (spec_class, *_) = spec_loading.load_target(target, parameters)
     floor = request.floor
@@ -267,7 +296,7 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
     def plan(presumed: CompileOptions) -> _MutationPlan:
         spec = spec_loading.prepare_spec(target, parameters, file, spec_class, presumed)
         require_compiled(spec.loaded, "`mc mutate`")
-        cutoff, limits = check_baseline(spec, request.limits)
+        baseline = check_baseline(spec, request.limits, start)
         # With the compiler's guesses, more mutants compile. That changes the score, and so would
         # invalidate the minimum scores in manifests. The mutants therefore get the guesses only if
         # the spec does not compile without them, in which case `plain` raises or has `reasons`.
@@ -284,9 +313,9 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
             source=source,
             mutations=mutations,
             floor=floor,
-            cutoff=cutoff,
-            limits=limits,
-            presumptions=spec.loaded.options.presumptions,
+            baseline=baseline,
+            options=spec.loaded.options,
+            seconds=time.process_time() - start,
         )
 
     # This calls `plan` again whenever the baseline check refutes one of the compiler's guesses.
@@ -301,11 +330,13 @@ def _run_batch(plan: _MutationPlan, positions: range) -> None:
     """
     start = time.process_time()
     file, (spec_class, *_) = spec_loading.load_target(plan.target, plan.parameters)
-    options = DEFAULT_OPTIONS.presuming(plan.presumptions)
+    options = replace(plan.options, repeats_attempt=True)
     spec = spec_loading.prepare_spec(plan.target, plan.parameters, file, spec_class, options)
-    runner = MutantRunner(spec, plan.target.path, plan.limits)
+    runner = MutantRunner(spec, plan.target.path, plan.baseline)
     for position in positions:
         mutant = runner.check_mutant(plan.mutations[position])
         end = time.process_time()
         keep(_Checked(mutant, end - start))
+        if mutant.reason in _EXHAUSTED_RESOURCES:
+            return
         start = end

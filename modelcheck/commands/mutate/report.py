@@ -12,7 +12,7 @@ from modelcheck.report.json_diagnostics import json_line
 from modelcheck.report.json_report import timed_report, trace_json
 from modelcheck.report.json_values import Json
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason, no_verdict_object
-from modelcheck.report.phrases import steps_text
+from modelcheck.report.phrases import inconclusive_reason_text, steps_text
 from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
 from modelcheck.semantics.results.verdict import Reason
@@ -53,7 +53,24 @@ class MutantStatus(Enum):
     REFUSED = "refused"
     """The mutated source is not a valid spec."""
     UNDECIDED = "undecided"
-    """A limit was reached."""
+    """It has no verdict, for the `Mutant.reason`."""
+
+
+class Obstacle(Enum):
+    """Why a mutant is undecided, if that is no `Reason` of its search."""
+
+    BUDGET = "budget"
+    CRASH = "crash"
+    IMPORT = "import"
+    COMPARISON = "comparison"
+
+
+_OBSTACLE_TEXTS = {
+    Obstacle.BUDGET: "default limit on CPU time reached",
+    Obstacle.CRASH: "crashed",
+    Obstacle.IMPORT: "its import took too long",
+    Obstacle.COMPARISON: "the original breaks a presumption of the compiler during the comparison",
+}
 
 
 @frozen
@@ -62,6 +79,7 @@ class Mutant:
 
     `killed_by` names the claims and covers that detect it first. For a survivor, `trace` is a
     shortest trace that only the mutant allows, or only the original if `lacks_trace`.
+    An undecided mutant has a `reason`, and a `detail` if its process has ended with it.
     """
 
     change: Mutation
@@ -69,6 +87,8 @@ class Mutant:
     killed_by: tuple[str, ...] = ()
     trace: Trace | None = None
     lacks_trace: bool = False
+    reason: Reason | Obstacle | None = None
+    detail: str = ""
 
 
 @frozen
@@ -181,6 +201,8 @@ def _survivor_blocks(
     before, after = diff_lines(result.source, change.span, change.text)
     rows.add_lines("", [f"-{escape_controls(line)}" for line in before])
     rows.add_lines("", [f"+{escape_controls(line)}" for line in after])
+    if mutant.reason is not None:
+        rows.add_wrapped("stopped", _reason_text(mutant.reason, mutant.detail))
     if mutant.trace is None:
         yield rows.text()
         return
@@ -189,6 +211,13 @@ def _survivor_blocks(
     rows.add_wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
     yield rows.text()
     yield step_table(result.module, mutant.trace, options)
+
+
+def _reason_text(reason: Reason | Obstacle, detail: str) -> str:
+    text = (
+        inconclusive_reason_text(reason) if isinstance(reason, Reason) else _OBSTACLE_TEXTS[reason]
+    )
+    return f"{text}: {escape_controls(detail)}" if detail else text
 
 
 def _score_text(result: MutationResult) -> str:
@@ -242,6 +271,7 @@ def _mutant_json(result: MutationResult, mutant: Mutant) -> Json:
         "after": "\n".join(after),
         "fate": mutant.status.value,
         "by": list(mutant.killed_by),
+        "reason": None if mutant.reason is None else mutant.reason.value,
         "lacks": mutant.lacks_trace,
         "trace": None if trace is None else trace_json(trace, result.module),
     }

@@ -1,7 +1,19 @@
-"""Classify a mutant as killed, survived or, by comparing state graphs, equivalent."""
+"""Classify a mutant as killed, survived or, by comparing state graphs, equivalent.
+
+Most of a small mutant's cost is compilation. So it starts from what was found for the original:
+
+- the compiler's options of the attempt that succeeded; if they fail, all attempts are made;
+- the capacities of the layout, which are widened as usual if a value does not fit.
+
+Both are guesses that the compiler and the search verify. Machine code is shared only through the
+cache, by the digest of its IR. The original's transitions are kept for all comparisons, but only
+on its own side. So nothing gives a mutant the original's behaviour.
+"""
 
 from __future__ import annotations
 
+import math
+import time
 from contextlib import suppress
 from dataclasses import field, replace
 from functools import cached_property, partial
@@ -9,15 +21,17 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.commands.mutate.lockstep import Difference, find_difference
-from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation
+from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation, Obstacle
 from modelcheck.commands.mutate.sides import FieldTexts, NativeSide, Side, saved_locals
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.histories import with_histories
+from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.options import CompileOptions
 from modelcheck.compiler.pipeline import lower
 from modelcheck.compiler.processes import with_processes
 from modelcheck.compiler.tiers import select_tier
-from modelcheck.engines.native.capacities.widening import LayoutOverflow
+from modelcheck.engines.native.capacities.bounded_module import Extents
+from modelcheck.engines.native.capacities.widening import Capacities, LayoutOverflow
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.host.interrupts import current_latch
@@ -28,7 +42,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.ir.stmt import Assign, CallStmt, Fail, FieldPlace, Require, root_place
 from modelcheck.ir.traversal import Node
-from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
+from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded, stop_reason
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -56,25 +70,62 @@ _STATE_LIMIT_FACTOR: Final = 100
 """By default, a mutant is searched for this many times the states of the original."""
 _MIN_STATE_LIMIT: Final = 10_000
 
+_MIN_BUDGET_S: Final = 2.0
+_SETUP_BUDGET_FACTOR: Final = 5
+"""A mutant may be compiled several times, for wider layouts or weaker presumptions."""
+_SEARCH_BUDGET_FACTOR: Final = 2 * _STATE_LIMIT_FACTOR
+"""A mutant whose states cost about as much as the original's reaches its state limit first."""
+
 _EXTRA_IMPORT: Final = "from modelcheck.lang import oneof"
 """Mutations may use `oneof`. The import is appended, so that no line number changes."""
 
 
-def check_baseline(
-    spec: PreparedSpec, limits: verdicts.Limits
-) -> tuple[verdicts.Reason | None, verdicts.Limits]:
-    """Check the spec without any mutation.
+@frozen
+class Baseline:
+    """What the check of the unchanged spec has found out for its mutants."""
 
-    Return the limit that cut this short, if any, and the limits of each mutant.  A mutant of a
-    finite spec may be infinite, so these always include a number of states.
+    limits: verdicts.Limits
+    """The limits of each mutant."""
+    cutoff: verdicts.Reason | None = None
+    """The limit that ended this check, if any."""
+    budget_s: float = math.inf
+    """The processor time to compile and search each mutant, beyond `_MIN_BUDGET_S`."""
+    extents: Extents | None = None
+    """What the last layout of a native search had room for."""
+
+
+def check_baseline(spec: PreparedSpec, limits: verdicts.Limits, started_at: float) -> Baseline:
+    """Check the spec without any mutation.  Its loading began at the processor time `started_at`.
+
+    A mutant of a finite spec may be infinite, so its limits always include a number of states.
+    Its states may also grow ever more costly, so it has a budget too, unless the user has said how
+    many states or seconds it may take.
     Raises: `BaselineError` (MC395) if the spec fails.
     """
-    result, _ = _check_interruptibly(spec, limits)
+    layouts, began_at, compiled_at = list[Capacities](), time.process_time(), list[float]()
+
+    def first_capacities(program: Program, max_depth: int | None) -> Capacities:
+        layouts.append(Capacities(program, max_depth))
+        return layouts[-1]
+
+    options = Options(
+        limits,
+        first_capacities=first_capacities,
+        on_compiled=lambda _: compiled_at.append(time.process_time()),
+    )
+    result = _search(spec, options)
     _, reason, exit_code = spec_status(result)
     if exit_code in {ExitCode.HOLDS, ExitCode.INCONCLUSIVE}:
-        cutoff = None if result.cutoff is verdicts.Reason.CONSTRAINT else result.cutoff
+        searching_at = min(compiled_at, default=began_at)
+        setup_s, search_s = searching_at - started_at, time.process_time() - searching_at
+        budget_s = _SETUP_BUDGET_FACTOR * setup_s + _SEARCH_BUDGET_FACTOR * search_s
         bound = max(_MIN_STATE_LIMIT, _STATE_LIMIT_FACTOR * result.statistics.distinct)
-        return cutoff, replace(limits, states=limits.states or bound)
+        return Baseline(
+            limits=replace(limits, states=limits.states or bound),
+            cutoff=None if result.cutoff is verdicts.Reason.CONSTRAINT else result.cutoff,
+            budget_s=budget_s if limits.states is None and limits.seconds is None else math.inf,
+            extents=layouts[0].extents if layouts else None,
+        )
     module, names = spec.loaded.module, _killed_by(result)
     failure = f"fails ({reason})" if reason else "violates " + quote_names(names)
     spans = (claim.span for name, claim in module.evaluated_claims().items() if name in names)
@@ -82,88 +133,117 @@ def check_baseline(
     raise BaselineError(diagnostic, exit_code)
 
 
-def _check_interruptibly(
-    spec: PreparedSpec, limits: verdicts.Limits
-) -> tuple[Result, SharedCode | None]:
-    """Check a spec; return the result, and the code that has searched the spec as it is, if any.
-
-    Ctrl-C aborts the whole command, not only this check.
-    """
-    module, compiled = spec.loaded.module, list["SharedCode"]()
-    options = Options(limits, picks_best_traces=False, on_compiled=compiled.append)
-    with enforced(limits.seconds, limits.memory_bytes):
+def _search(spec: PreparedSpec, options: Options) -> Result:
+    """Check a spec.  Ctrl-C aborts the whole command, not only this check."""
+    options = replace(options, picks_best_traces=False)
+    with enforced(options.limits.seconds, options.limits.memory_bytes):
         result = search_and_cross_check(spec, options, _ENGINE_OPTIONS)
     current_latch().raise_if_interrupted()
-    # The last has the widest layout, and no symmetry reduction that has proved unsound.
-    code = next((code for code in reversed(compiled) if code.declared == module), None)
-    is_native = result.engine == "native"
-    return verdicts.relative_to_constraints(result, module, ()), code if is_native else None
+    return verdicts.relative_to_constraints(result, spec.loaded.module, ())
 
 
 @frozen
 class MutantRunner:
-    """Checks the mutants of one spec, each within `limits` and on the spec's presumptions."""
+    """Checks the mutants of one spec, each within the baseline's limits and on its presumptions."""
 
     spec: PreparedSpec
     path: Path
-    limits: verdicts.Limits
+    baseline: Baseline
     _texts: dict[object, FieldTexts] = field(default_factory=dict[object, FieldTexts], repr=False)
     """By the locals that they ignore."""
+    _original_sides: dict[object, Side] = field(default_factory=dict[object, Side], repr=False)
+    """Likewise."""
 
     @cached_property
     def _original_code(self) -> SharedCode | None:
-        _, code = _check_interruptibly(self.spec, self.limits)
+        _, code = self._check(self.spec, self.baseline.limits)
         return code
 
     @cached_property
     def _original_digest(self) -> str:
         return module_digest(self.spec.loaded.module)
 
+    def _check(
+        self, spec: PreparedSpec, limits: verdicts.Limits
+    ) -> tuple[Result, SharedCode | None]:
+        """Return the result of a spec, and the code that has searched it as it is, if any."""
+        compiled, capacities = (
+            list["SharedCode"](),
+            partial(Capacities, estimate=self.baseline.extents),
+        )
+        options = Options(limits, on_compiled=compiled.append, first_capacities=capacities)
+        result = _search(spec, options)
+        # The last has the widest layout, and no symmetry reduction that has proved unsound.
+        code = next(
+            (each for each in reversed(compiled) if each.declared == spec.loaded.module), None
+        )
+        return result, code if result.engine == "native" else None
+
     def check_mutant(self, mutation: Mutation) -> Mutant:
         """Apply `mutation`, check the mutated spec and classify the result."""
+        budget = Deadline(None).with_processor_budget(_MIN_BUDGET_S, extra_s=self.baseline.budget_s)
         original = self.spec.loaded.file
         text = f"{apply_edit(original.source, mutation.span, mutation.text)}\n{_EXTRA_IMPORT}\n"
         speculation = Speculation(self.spec.loaded.options.presumptions)
         try:
             parameters = dict(self.spec.parameters)
             file = load_spec_file(self.path, parameters, shown=original.path, text=text)
-            return speculation.run(partial(self._classify, mutation, file))
+            return speculation.run(partial(self._classify, mutation, file, budget))
         except (SpecError, ConfigError) as error:
-            is_late = any(isinstance(each, ImportTimeout) for each in error.diagnostics)
-            return Mutant(mutation, MutantStatus.UNDECIDED if is_late else MutantStatus.REFUSED)
-        except (TimeLimitExceeded, MemoryLimitExceeded, MemoryError):
-            return Mutant(mutation, MutantStatus.UNDECIDED)
+            if any(isinstance(each, ImportTimeout) for each in error.diagnostics):
+                return self._undecided(mutation, Obstacle.IMPORT)
+            return Mutant(mutation, MutantStatus.REFUSED)
+        except (TimeLimitExceeded, MemoryLimitExceeded, MemoryError) as error:
+            return self._undecided(mutation, stop_reason(error))
 
-    def _classify(self, mutation: Mutation, file: LoadedFile, options: CompileOptions) -> Mutant:
+    def _undecided(self, mutation: Mutation, reason: verdicts.Reason | Obstacle) -> Mutant:
+        if reason is verdicts.Reason.TIME and self.baseline.limits.seconds is None:
+            reason = Obstacle.BUDGET
+        return Mutant(mutation, MutantStatus.UNDECIDED, reason=reason)
+
+    def _lower(self, file: LoadedFile, options: CompileOptions) -> LoadedSpec:
+        """Compile the mutated `file`.  Raises: `SpecError` if it is invalid."""
+        original, name = self.spec.loaded.options, self.spec.loaded.module.name
+        if options.presumptions == original.presumptions:
+            return lower(
+                file, name, replace(original, repeats_attempt=True), may_ignore_annotations=True
+            )
+        # It has broken a presumption, and may now need the Python tier.
+        return with_processes(with_histories(select_tier(file, name, options)))
+
+    def _classify(
+        self, mutation: Mutation, file: LoadedFile, budget: Deadline, options: CompileOptions
+    ) -> Mutant:
         """Check the mutated `file`.  Raises: `Misspeculation`; `SpecError` if it is invalid."""
         original = self.spec.loaded
+        mutant = budget.run_with_time_limit(partial(self._lower, file, options))
         if options.presumptions == original.options.presumptions:
-            mutant = lower(file, original.module.name, options, may_ignore_annotations=True)
             if _count_no_op_actions(mutant.module) > _count_no_op_actions(original.module):
                 # Such a spec is accepted, but scoring it would invalidate the floors in manifests.
                 return Mutant(mutation, MutantStatus.REFUSED)
             if module_digest(mutant.module) == self._original_digest:
                 return Mutant(mutation, MutantStatus.SAME)
-        else:  # It has broken a presumption, and may now need the Python tier.
-            mutant = with_processes(
-                with_histories(select_tier(file, original.module.name, options))
-            )
         prepared = replace(self.spec, loaded=mutant)
-        result, code = _check_interruptibly(prepared, self.limits)
-        match spec_status(result).exit_code:
+        limits = replace(self.baseline.limits, budget_ends_at=budget.budget_ends_at)
+        result, code = self._check(prepared, limits)
+        _, reason, exit_code = spec_status(result)
+        match exit_code:
             case ExitCode.HOLDS if mutant.reasons:  # Its states are not comparable.
                 return Mutant(mutation, MutantStatus.UNNOTICED)
             case ExitCode.HOLDS:
                 return self._classify_survivor(mutation, prepared.program, code)
             case ExitCode.INCONCLUSIVE:
-                return Mutant(mutation, MutantStatus.UNDECIDED)
+                return self._undecided(mutation, verdicts.Reason(reason))
             case _:
                 return Mutant(mutation, MutantStatus.NOTICED, _killed_by(result))
 
     def _classify_survivor(
         self, mutation: Mutation, mutant: Program, code: SharedCode | None
     ) -> Mutant:
-        """Classify a mutant that passed as surviving or equivalent, by its state graph."""
+        """Classify a mutant that passed as surviving or equivalent, by its state graph.
+
+        This needs no budget: it ends at the first transition that the original lacks.
+        """
         original, original_code = self.spec.program, self._original_code
         ignored = saved_locals(mutant) ^ saved_locals(original)
         texts = self._texts.setdefault(ignored, FieldTexts(ignored))
@@ -174,16 +254,23 @@ class MutantRunner:
             return NativeSide(program, texts, code)
 
         def compare() -> Difference | None:
+            # An exception may leave the original's side in the middle of a step, so it is put back
+            # only after a comparison has ended.
+            if (original_side := self._original_sides.pop(ignored, None)) is None:
+                original_side = side(original, original_code)
+                original_side.remember_moves()
             with suppress(LayoutOverflow):  # as when a limit has ended the original's search
-                return find_difference(side(mutant, code), side(original, original_code))
+                difference = find_difference(side(mutant, code), original_side)
+                self._original_sides[ignored] = original_side
+                return difference
             return find_difference(side(mutant, None), side(original, None))
 
         try:
-            difference = Deadline.start(self.limits).run_with_limits(compare)
+            difference = Deadline.start(self.baseline.limits).run_with_limits(compare)
         except Misspeculation:
             # The original has raised it, beyond the limit of its own search.  Checking the mutant
             # again on weaker presumptions would not help, and might never end.
-            return Mutant(mutation, MutantStatus.UNDECIDED)
+            return self._undecided(mutation, Obstacle.COMPARISON)
         if difference is None:
             return Mutant(mutation, MutantStatus.SAME)
         trace, is_of_original = difference

@@ -44,6 +44,8 @@ _View: TypeAlias = tuple[str, ...]
 
 _MAX_CACHED: Final = 1 << 17
 """The entries of each cache of decoded values or views, to bound their memory."""
+_MAX_REMEMBERED_STATES: Final = 1 << 15
+"""The moves of a state take a kilobyte or two."""
 
 
 def saved_locals(program: Program) -> frozenset[_Local]:
@@ -115,12 +117,21 @@ class Side:
 
         self._interned_text = cache(interned_text)
         self._cached_view = lru_cache(_MAX_CACHED)(self._view)
+        self._cached_moves = self._moves
+
+    def remember_moves(self) -> None:
+        """Expand each state only once from now on, for a side that takes part in many searches."""
+        self._cached_moves = lru_cache(_MAX_REMEMBERED_STATES)(self._moves)
 
     def moves(self, state: PyObject) -> dict[_View, list[PyObject]]:
         """Return `state` and its successors by their views; for `None`, the initial states.
 
         Since `state` is included, a side can stay where it is while the other one stutters.
+        The result must not be modified.
         """
+        return self._cached_moves(state)
+
+    def _moves(self, state: PyObject) -> dict[_View, list[PyObject]]:
         moves: dict[_View, list[PyObject]] = {}
         with use_context(self._system.context):
             stepper = self._stepper

@@ -139,8 +139,8 @@ class _NativeCheck:
         return self.program.module
 
     def first_capacities(self) -> Capacities:
-        depth = self.options.limits.depth
-        return self.deadline.run_with_limits(lambda: Capacities(self.program, depth))
+        depth, build = self.options.limits.depth, self.options.first_capacities or Capacities
+        return self.deadline.run_with_limits(lambda: build(self.program, depth))
 
     def run(self, capacities: Capacities, memo: LivenessMemo | None = None) -> Result:
         """Compile, search, build the traces, and check liveness."""

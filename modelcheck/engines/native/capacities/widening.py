@@ -80,13 +80,18 @@ class _OutOfWork(Exception):  # control flow, not an error
 class Capacities:
     """The layout of a spec as a search widens it; `module` is the form to compile.
 
-    It depends only on the program and on the arguments of `widen`.
+    It depends only on the arguments of its constructor and of `widen`.
     """
 
-    def __init__(self, program: Program, max_depth: int | None = None) -> None:
-        """Estimate the first capacities, for the states up to `max_depth`."""
-        self._program, self._extents = program, bounded_module.Extents()
-        if not bounded_module.has_fixed_layout(program.module):
+    def __init__(
+        self,
+        program: Program,
+        max_depth: int | None = None,
+        estimate: bounded_module.Extents | None = None,
+    ) -> None:
+        """Estimate the first capacities, for the states up to `max_depth`, unless that is done."""
+        self._program, self._extents = program, deepcopy(estimate) or bounded_module.Extents()
+        if estimate is None and not bounded_module.has_fixed_layout(program.module):
             add_assigned_bounds(program.module, self._extents)
             sample_walks(TransitionSystem(program), self._extents, max_depth=max_depth)
         self.module: Typed = bounded_module.with_capacities(program.module, self._extents)
