@@ -111,10 +111,12 @@ def try_lower(
     Raises: `ConfigError` if there is no such class.
     """
     if options.repeats_attempt:
-        options = replace(options, repeats_attempt=False)
-        if isinstance(repeated := attempt(file, name, options).result, Compiled):
-            return repeated
-        options = options.for_reload()
+        successful = replace(options, repeats_attempt=False)
+        options = successful.for_reload()
+        if successful != options:  # Otherwise it is the first attempt in any case.
+            repeated = attempt(file, name, successful).result
+            if isinstance(repeated, Compiled):
+                return repeated
     attempts: list[Attempt] = []
     pending: CompileOptions | None = options.for_first_attempt()
     while pending is not None:

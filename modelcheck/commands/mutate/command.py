@@ -59,8 +59,8 @@ from modelcheck.source.span import SourceFile
 ProgressCallback: TypeAlias = Callable[[int, int], None]
 """Called with the number of finished mutants and the total."""
 
-_BATCH_SIZE: Final = 12
-"""Mutants per child.  Each child loads the spec again, but smaller batches balance better."""
+_MIN_BATCH_SIZE: Final = 12
+"""Mutants per child.  Each child compiles and expands the original again."""
 
 _EXHAUSTED_RESOURCES: Final = frozenset({Obstacle.BUDGET, Reason.TIME, Reason.MEMORY})
 
@@ -178,10 +178,12 @@ class _Scheduler:
 
     def _run_rounds(self, processes: int) -> Generator[_Batch]:
         """Check the mutants of all plans, and yield each batch when its child has ended."""
+        # Smaller batches only balance the load, which a single process does not need.
+        size = max(_MIN_BATCH_SIZE, self._total // processes**2)
         batches = [
-            _Batch(index, range(len(plan.mutations))[begin : begin + _BATCH_SIZE])
+            _Batch(index, range(len(plan.mutations))[begin : begin + size])
             for index, plan in self._plans.items()
-            for begin in range(0, len(plan.mutations), _BATCH_SIZE)
+            for begin in range(0, len(plan.mutations), size)
         ]
         # `run_in_parallel` takes all its tasks at the start, so leftovers need another round.
         while batches:
