@@ -107,7 +107,7 @@ def main(arguments: Sequence[str]) -> int:
         parser.error(f"--against needs a checkout, but {other} has no package `modelcheck`")
     for checkout in (other, ROOT):  # Otherwise the first run of each would compile the bytecode.
         compileall.compile_dir(checkout / "modelcheck", quiet=1)
-    print(describe_machine(), end="\n\n")
+    print(f"Machine: {describe_machine()}\n")
     try:
         problems = compare(options.ports, other, options.turns)
     except (CommandFailedError, OutOfTimeError) as error:

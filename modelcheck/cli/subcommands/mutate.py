@@ -23,7 +23,8 @@ Examples:
 
 A mutant drops a guard, shifts a threshold, swaps `all` and `any`, skips an assignment, loses a
 message, or returns early.  Limits apply to each mutant; by default, it is searched for 100 times
-the states of the original, and at least 10,000.
+the states of the original, and at least 10,000.  Without `--max-states` or `--time`, it also has a
+limit on CPU time, in proportion to the original's.
 
 Exit codes: 0 enough mutants killed, 2 usage error, 14 too few killed, 20 limit reached or
 interrupted, 150 invalid spec; as for `mc check` if the unmodified spec fails.

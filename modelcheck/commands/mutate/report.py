@@ -237,7 +237,7 @@ def _count_by_status(result: MutationResult, labels: Mapping[MutantStatus, str])
 
 
 def mutants_json(result: MutationResult) -> str:
-    """Return the report as one line of JSON; only `seconds` is nondeterministic."""
+    """Return the report as one line of JSON; only CPU time makes it nondeterministic."""
     mutants = [_mutant_json(result, mutant) for mutant in result.mutants]
     if result.is_interrupted:
         cause = NoResult("the run was interrupted", "run it again")

@@ -13,7 +13,7 @@ from support.oracles.shifted_graphs import ShiftedGraph
 
 from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.commands.mutate.report import MutantStatus, Mutation, MutationKind
-from modelcheck.commands.mutate.runner import MutantRunner
+from modelcheck.commands.mutate.runner import Baseline, MutantRunner
 from modelcheck.commands.replay.command import LoadedTrace
 from modelcheck.commands.why import explain_counterexample
 from modelcheck.engines.options import Engine, EngineOptions, Options
@@ -161,7 +161,7 @@ def test_a_surviving_mutant_is_compared_modulo_shifts() -> None:
     spec = prepare_single_spec(f"{ROUNDS}::Clock", ())
     span = spec.loaded.module.action("tick").function.body[0].span
     assert span is not None
-    runner = MutantRunner(spec, ROUNDS, Limits(seconds=60))
+    runner = MutantRunner(spec, ROUNDS, Baseline(Limits(seconds=60)))
     survivor = runner.check_mutant(Mutation(MutationKind.THRESHOLD, span, "self.now += 4"))
     assert survivor.status is MutantStatus.UNNOTICED
     assert survivor.trace is not None

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 import sys
+from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -13,16 +15,16 @@ from support.documents.json_schema import schema_errors
 from support.sample_specs import MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.cli.main import run
-from modelcheck.commands.mutate import command
+from modelcheck.commands.mutate import command, runner
 from modelcheck.commands.mutate.command import MutateRequest, mutate
 from modelcheck.commands.mutate.operators import find_mutations
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, MutationKind, MutationResult
-from modelcheck.commands.mutate.runner import MutantRunner
-from modelcheck.compiler.options import CompileOptions
+from modelcheck.commands.mutate.runner import Baseline, MutantRunner, check_baseline
+from modelcheck.compiler.options import CompileOptions, DictRecords
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.random_walk import PythonStepper
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
+from modelcheck.runner.spec_loading import Target, load_target, prepare_single_spec, prepare_spec
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.exit_codes import ExitCode
@@ -342,6 +344,117 @@ def test_an_infinite_mutant_of_a_finite_spec_is_undecided(tmp_path: Path) -> Non
     assert progress[0] == (0, len(result.mutants))
 
 
+TICKETS = """
+from modelcheck import Spec, action, final, invariant, require
+
+
+class Tickets(Spec):
+    issued: int = 0
+    labels: set[str] = set()
+
+    @action
+    def issue(self):
+        require(self.issued < 2)
+        self.issued += 1
+        self.labels.add(f"ticket-{self.issued}")
+
+    @final
+    def sold_out(self):
+        return self.issued == 2
+
+    @invariant
+    def labels_differ(self):
+        return len(self.labels) == self.issued
+"""
+
+
+@pytest.mark.thorough
+def test_a_mutant_with_ever_more_costly_states_ends_at_its_budget(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(runner, "_SEARCH_BUDGET_FACTOR", 0)  # only to end sooner
+    monkeypatch.setattr(runner, "_SETUP_BUDGET_FACTOR", 0)
+    (path := tmp_path / "tickets.py").write_text(TICKETS, encoding="utf-8")
+    assert run(["mutate", str(path), "--workers", "1", "--json"]) == ExitCode.INCONCLUSIVE
+    output = capsys.readouterr()
+    fates = [(mutant["fate"], mutant["reason"]) for mutant in json.loads(output.out)["mutants"]]
+    assert fates == [("undecided", "budget"), *[("noticed", None)] * 5]
+    assert "s of CPU time; `--time` or `--max-states` replaces this limit" in output.err
+    assert "10,000 states" not in output.err
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("limits", "has_budget"),
+    [
+        (Limits(), True),
+        (Limits(depth=9), True),
+        (Limits(states=9), False),
+        (Limits(seconds=900), False),
+    ],
+)
+def test_a_limit_on_states_or_time_replaces_the_budget(limits, has_budget, tmp_path) -> None:
+    spec = prepare_single_spec(str(write_room_spec(tmp_path, COUNTER_SPEC, manifest=None)), ())
+    assert math.isfinite(check_baseline(spec, limits, started_at=0).budget_s) == has_budget
+
+
+AS_RECORDS = CompileOptions(dict_records=DictRecords(is_inferred=True), repeats_attempt=True)
+
+RELAY = """
+from modelcheck import Spec, action, final, invariant, require
+
+
+class Relay(Spec):
+    def __init__(self):
+        self.message = {"kind": "ack", "term": 0}
+
+    @action
+    def send(self):
+        require(self.message["term"] >= 0)
+        require(self.message["term"] != 1)
+        require(self.message["term"] < 3)
+        self.message = {"kind": "ack", "term": self.message["term"] + 1}
+
+    @action
+    def jump(self):
+        require(self.message["kind"] == "nack")
+        self.message = {"kind": "ack", "term": self.message["term"] + 70000}
+
+    @final
+    def done(self):
+        return True
+
+    @invariant
+    def small(self):
+        return self.message["term"] < 10
+"""
+
+
+@pytest.mark.thorough
+def test_a_mutant_gets_no_behaviour_from_the_original_or_an_earlier_mutant(tmp_path) -> None:
+    (path := tmp_path / "relay.py").write_text(RELAY, encoding="utf-8")
+    target = Target(path, None)
+    file, (spec_class,) = load_target(target, ())
+    spec = prepare_spec(target, (), file, spec_class, AS_RECORDS)
+    assert spec.loaded.options.dict_records.is_inferred
+    checker = MutantRunner(spec, path, check_baseline(spec, Limits(states=1000), started_at=0))
+    mutations = find_mutations(spec.loaded.module, spec.loaded.file.source)
+    guards = [mutation for mutation in mutations if mutation.kind is MutationKind.GUARD]
+    expected = [
+        (MutantStatus.SAME, None),
+        (MutantStatus.UNNOTICED, 2),  # It goes on from 1.
+        (MutantStatus.SAME, None),
+        (MutantStatus.NOTICED, None),  # Its term does not fit the original's layout.
+    ]
+    mutants = map(checker.check_mutant, [*guards, *reversed(guards)])
+    outcomes = [(mutant.status, mutant.trace and mutant.trace.depth) for mutant in mutants]
+    assert outcomes == [*expected, *reversed(expected)]
+
+
+def test_a_file_that_fails_with_the_options_of_another_gets_all_attempts(tmp_path) -> None:
+    text = RELAY.replace('require(self.message["term"] != 1)', "self.message.clear()")
+    file = load_spec_file(tmp_path / "relay.py", {}, text=text)
+    assert not lower(file, "Relay", AS_RECORDS).options.dict_records.is_inferred
+
+
 PRESUMED = """
 from modelcheck import Spec, action, invariant, require
 
@@ -407,12 +520,18 @@ def test_a_crash_or_ctrl_c_keeps_the_other_mutants(is_interrupt, tmp_path, monke
         os._exit(1)
 
     monkeypatch.setattr(MutantRunner, "check_mutant", check_mutant)
+    monkeypatch.setattr(
+        "modelcheck.commands.mutate.command._reaped_children_s", count(0, 1000).__next__
+    )
     command = ["mutate", str(write_room_spec(tmp_path)), "--workers", "1"]
     assert run([*command, "--json"]) == ExitCode.INCONCLUSIVE
     report = json.loads(capsys.readouterr().out)
     later = [] if is_interrupt else ["undecided", "noticed", "noticed", "noticed"]
     assert [mutant["fate"] for mutant in report["mutants"]] == ["noticed", *later]
     assert ("score" in report) != is_interrupt
+    if not is_interrupt:
+        assert report["mutants"][1]["reason"] == "crash"
+        assert report["seconds"]["total"] >= 1000
     assert run(command) == ExitCode.INCONCLUSIVE
     assert capsys.readouterr().err.startswith("killed ")
     pytest.importorskip("jsonschema")
@@ -483,9 +602,9 @@ def test_a_presumption_that_fails_in_the_original_does_not_restart_the_mutant(tm
         if mutation.kind is MutationKind.ASSIGNMENT
         and "job" in file.source.line(mutation.span.line)
     )
-    runner = MutantRunner(spec, path, Limits(states=1000))
-    vars(runner)["_original_code"] = None  # as if a limit had ended its search
-    assert runner.check_mutant(unnamed).status is MutantStatus.UNDECIDED
+    checker = MutantRunner(spec, path, Baseline(Limits(states=1000)))
+    vars(checker)["_original_code"] = None  # as if a limit had ended its search
+    assert checker.check_mutant(unnamed).status is MutantStatus.UNDECIDED
 
 
 @pytest.mark.thorough
