@@ -61,6 +61,8 @@ ProgressCallback: TypeAlias = Callable[[int, int], None]
 
 _MIN_BATCH_SIZE: Final = 12
 """Mutants per child.  Each child compiles and expands the original again."""
+_MAX_BATCH_SIZE: Final = 48
+"""A child grows by a few megabytes with each mutant."""
 
 _EXHAUSTED_RESOURCES: Final = frozenset({Obstacle.BUDGET, Reason.TIME, Reason.MEMORY})
 
@@ -179,7 +181,9 @@ class _Scheduler:
     def _run_rounds(self, processes: int) -> Generator[_Batch]:
         """Check the mutants of all plans, and yield each batch when its child has ended."""
         # Smaller batches only balance the load, which a single process does not need.
-        size = max(_MIN_BATCH_SIZE, self._total // processes**2)
+        size = min(max(_MIN_BATCH_SIZE, self._total // processes**2), _MAX_BATCH_SIZE)
+        if any(plan.baseline.limits.memory_bytes for plan in self._plans.values()):
+            size = _MIN_BATCH_SIZE  # The growth counts against the limit of later mutants.
         batches = [
             _Batch(index, range(len(plan.mutations))[begin : begin + size])
             for index, plan in self._plans.items()
