@@ -264,8 +264,8 @@ def _result(plan: _MutationPlan, done: list[_Checked], request: MutateRequest) -
     if cutoff is not None:
         why = inconclusive_reason_text(cutoff)
         request.on_note(f"the check of {plan.spec} itself is incomplete: {why}")
-    if Reason.STATES in reasons and not request.limits.states:
-        states = plan.baseline.limits.states
+    states = None if request.limits.states else plan.baseline.limits.states
+    if states and Reason.STATES in reasons:
         request.on_note(
             f"a mutant is undecided after {states:,} states; `--max-states` sets this limit"
         )
