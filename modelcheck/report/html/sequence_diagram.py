@@ -103,6 +103,17 @@ def is_broad(view: TraceView) -> bool:
     return any(len(message.label) > _MAX_NARROW_LABEL for message in view.messages)
 
 
+def with_narrow_labels(view: TraceView) -> TraceView:
+    """Return `view` for a narrow panel, where a long message has only its kind on its arrow."""
+    messages = (
+        replace(message, label=_truncate_end(message.kind or message.label, _MAX_NARROW_LABEL))
+        if len(message.label) > _MAX_NARROW_LABEL
+        else message
+        for message in view.messages
+    )
+    return replace(view, messages=tuple(messages))
+
+
 def layout_diagram(view: TraceView) -> Diagram:
     """Lay out the lifelines, arrows and labels of a trace."""
     height = len(view.steps) * _ROW_HEIGHT + _BOTTOM_MARGIN

@@ -227,7 +227,8 @@ class _ViewBuilder:
         if actor is None or not self._interaction.messages:
             return False
         owner = inference.aliases.get(place.field, place.field)
-        return actor.name in {place.column, owner}
+        is_history = any(place.field in history.fields for history in self._module.histories)
+        return actor.name in {place.column, owner} and not is_history
 
     def _is_drawn(self, path: CellPath) -> bool:
         """Return whether a cell holds messages, whose arrows show how it changes."""

@@ -137,17 +137,13 @@ def _word(value: Value) -> str:
 
 
 def _field_texts(fields: Iterable[tuple[str, Value]]) -> list[str]:
-    """Format fields by name, unless the value's class says the same, as in `Ballot(1, 2)`."""
-    return [
-        format_value(value)
-        if isinstance(value, Atom | Record) and value.type_name.lower() == name
-        else _named(name, format_value(value))
-        for name, value in fields
-    ]
+    return [_named(name, value, format_value(value)) for name, value in fields]
 
 
-def _named(name: str, text: str) -> str:
-    return text if name.isdecimal() else f"{name}={text}"
+def _named(name: str, value: Value, text: str) -> str:
+    """Prefix a field's name to its text, unless its class says the same, as in `Ballot(1, 2)`."""
+    is_evident = isinstance(value, Atom | Record) and value.type_name.lower() == name
+    return text if name.isdecimal() or is_evident else f"{name}={text}"
 
 
 def short_labels(messages: Sequence[Contents]) -> list[str]:
@@ -172,12 +168,13 @@ def _short_label(message: Contents, varying: Collection[tuple[str, str]]) -> str
     if len(message.text) <= MAX_LABEL or not message.fields:
         return message.text
     texts = {name: _compact(value) for name, value in message.fields}
+    named = {name: _named(name, value, texts[name]) for name, value in message.fields}
     telling = [name for name in texts if (message.kind, name) in varying]
-    label = " ".join([message.kind, *(_named(name, texts[name]) for name in telling)])
+    label = " ".join([message.kind, *(named[name] for name in telling)])
     if len(label) > MAX_LABEL:
         return " ".join([message.kind, *(texts[name] for name in telling)]).strip()
-    for name, text in texts.items():
-        longer = f"{label} {_named(name, text)}"
+    for name, text in named.items():
+        longer = f"{label} {text}"
         if name not in telling and len(longer) <= MAX_LABEL:
             label = longer
     return label.strip()

@@ -32,7 +32,7 @@ class Message:
     that is never in the state, as from an external process, is sent and taken in the same step.
 
     `what` is the message without its addresses, and `label` a short form for the arrow.  `value`
-    is the message as the state has it.
+    is the message as the state has it, and `kind` its class or tag, if any.
     """
 
     what: str
@@ -43,6 +43,7 @@ class Message:
     is_lost: bool = False
     label: str = field(default="", compare=False)
     value: Value = field(default=None, compare=False)
+    kind: str = field(default="", compare=False)
 
 
 @frozen(slots=True)
@@ -224,6 +225,7 @@ def number_messages(
             x.is_lost,
             label,
             x.value,
+            x.contents.kind,
         )
         for x, label in zip(arrows, labels, strict=True)
     }
