@@ -8,6 +8,7 @@ from typing import Final
 import pytest
 from support.engines import explore_native, load_program
 
+from modelcheck.engines.options import OptLevel
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.semantics.results.verdict import Limits
@@ -92,3 +93,47 @@ def test_the_engines_agree_on_a_list_of_messages_of_a_large_type(
         Options(Limits(states=2500), keep_going=keep_going),
     )
     assert explore_native(program, options, workers=1) == explore_in_python(program, options)
+
+
+MERGES: Final = """
+from modelcheck.lang import *
+
+KEYS = [(k * 1000, k * 77) for k in range(12)]
+
+class Merges(Spec):
+    left: set[tuple[int, int]] = set()
+    right: set[tuple[int, int]] = set()
+
+    @action
+    def add_left(self):
+        self.left.add(oneof(KEYS[:3]))
+
+    @action
+    def fill_left(self):
+        self.left.update(KEYS[4:10])
+
+    @action
+    def add_right(self):
+        require(len(self.right) < 3)
+        self.right.add(oneof(KEYS))
+
+    @invariant
+    def merges_agree_with_membership(self) -> bool:
+        a, b = self.left, self.right
+        return (
+            a | b == b | a == {k for k in KEYS if k in a or k in b}
+            and a & b == b & a == {k for k in a if k in b}
+            and a - b == {k for k in a if k not in b}
+            and b - a == {k for k in b if k not in a}
+            and a ^ b == {k for k in KEYS if (k in a) != (k in b)}
+            and {k: 0 for k in a} | {k: 1 for k in b} == {k: int(k in b) for k in a | b}
+        )
+"""
+
+
+def test_merges_keep_the_right_entries_for_runs_of_every_length(tmp_path: Path) -> None:
+    (tmp_path / "merges.py").write_text(MERGES, encoding="utf-8")
+    program = load_program(tmp_path / "merges.py", "Merges")
+    result = explore_native(program, Options(), 1, [OptLevel.NONE])
+    # 16 left sets, and 1 + 12 + 66 + 220 right ones
+    assert (result.statistics.distinct, result.violated, result.slowdowns) == (16 * 299, {}, ())

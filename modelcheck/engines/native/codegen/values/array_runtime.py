@@ -228,22 +228,35 @@ def merge(
     keep: U64,
     out: U64,
 ) -> None:
-    """Merge two sorted arrays into `out`, and return its length; see `Keep`."""
-    i, j, length = code.variable(0), code.variable(0), code.variable(0)
-    with code.loop() as loop:
-        has_left, has_right = i.get() < left_length, j.get() < right_length
-        loop.break_if((has_left | has_right).as_u64().equals(0))
-        one, other = _at(left, i.get(), stride), _at(right, j.get(), stride)
-        result = code.variable(code.select(has_left, LESS, GREATER))
-        with code.when(has_left & has_right):
-            result.set(_compare(order, one, other))
-        is_less = result.get().equals(LESS)
-        with code.when((keep >> result.get() & 1).differs(0)):
-            source = code.select(is_less, one, other)
-            _call(code, copy, _at(out, length.get(), stride), source, stride)
-            length.set(length.get() + 1)
-        i.set(i.get() + result.get().differs(GREATER).as_u64())
-        j.set(j.get() + result.get().differs(LESS).as_u64())
+    """Merge two sorted arrays into `out`, and return its length; see `Keep`.
+
+    A step usually adds a few entries to many, so the left entries are copied in runs. A galloping
+    search finds the end of each run, which keeps the merge linear if the lengths are alike.
+    """
+    start, length = code.variable(0), code.variable(0)
+
+    def append(kind: U64 | int, source: U64, count: U64) -> None:
+        with code.when((keep >> kind & 1).differs(0) & count.differs(0)):
+            _call(code, copy, _at(out, length.get(), stride), source, count * stride)
+            length.set(length.get() + count)
+
+    with code.for_range(0, right_length) as index:
+        entry, first = _at(right, index, stride), start.get()
+        # The left entries before `low` are less than `entry`, and those from `high` on are not.
+        low, high = code.variable(first), code.variable(left_length)
+        kind = code.variable(GREATER)
+        with code.loop() as search:
+            search.break_if(low.get() >= high.get())
+            doubled, middle = low.get() * 2 - first, (low.get() + high.get()) >> 1
+            probe = code.select(doubled < middle, doubled, middle)
+            result = _compare(order, _at(left, probe, stride), entry)
+            low.set(code.select(result.equals(LESS), probe + 1, low.get()))
+            high.set(code.select(result.equals(LESS), high.get(), probe))
+            kind.set(code.select(result.equals(EQUAL), EQUAL, kind.get()))
+        append(LESS, _at(left, first, stride), low.get() - first)
+        append(kind.get(), entry, code.u64(1))
+        start.set(low.get() + kind.get().equals(EQUAL).as_u64())
+    append(LESS, _at(left, start.get(), stride), left_length - start.get())
     code.ret(length.get())
 
 
