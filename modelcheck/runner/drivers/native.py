@@ -257,13 +257,20 @@ class _NativeCheck:
     def _reduce_liveness(
         self, safety: SafetySearch, stopped: Reason | None
     ) -> LivenessResult | None:
-        """Return the liveness verdicts if the monitor's safety checks decide them all."""
+        """Return the liveness verdicts if the monitor's checks leave no lasso to look for."""
         if (monitor := safety.monitor) is None or self.options.needs_fairness:
             return None
         names, search = self.options.properties, safety.result
+        selected = [*self.module.liveness_claims(names), *self.module.fair_refinements(names)]
+        # After a limit, lassos are sought among the expanded states, which the monitor has seen.
+        # With symmetry they are sought in an unreduced graph, whose last level has other states.
+        is_monitored = stopped in {Reason.STATES, Reason.DEPTH} and self.group.order == 1
+        if is_monitored and {claim.name for claim in selected} <= monitor.unsuspected_claims():
+            from modelcheck.liveness.checker import unchecked_liveness_result  # slow to import
+
+            return unchecked_liveness_result(self.module, names, stopped)
         liveness = decide(self.program, monitor.claims, monitor.facts, stopped)
-        selected = len([*self.module.liveness_claims(names), *self.module.fair_refinements(names)])
-        if len(liveness.properties) < selected or not search.distinct:
+        if len(liveness.properties) < len(selected) or not search.distinct:
             return None
         if not monitor.is_levelled:
             from modelcheck.liveness.acyclic.topological_sort import is_acyclic  # seldom needed

@@ -18,6 +18,8 @@ from modelcheck.engines.sharded import stored_levels
 from modelcheck.engines.sharded.coordinator import Coordinator
 from modelcheck.engines.sharded.store import checkpoint
 from modelcheck.liveness.acyclic import topological_sort
+from modelcheck.liveness.native import checker
+from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.results.verdict import (
@@ -98,6 +100,28 @@ def test_no_states_are_counted_for_a_liveness_search_that_did_not_run(memo):
         check("Finishing", native=replace(native, uses_symmetry=False))
     result = check("Finishing", native=native)
     assert (result.is_liveness_reduced, result.liveness_states) == (True, None)
+
+
+@thorough
+@pytest.mark.parametrize(
+    "name",
+    ["Finishing", "Stuck", "Escapes", "Restarts", "NarrowFairSet", "RaisesLate", "RaisesOutside"],
+)
+def test_after_a_limit_the_result_is_that_of_the_search_for_lassos(name):
+    spec, native = prepare_single_spec(f"{SPECS}::{name}", ()), replace(NATIVE, uses_symmetry=False)
+    depths = (Limits(depth=depth) for depth in range(6))
+    for limits in (*depths, *(Limits(states=states) for states in (1, 2, 5, 9, 14, 17, 22, 26))):
+        options = replace(CLAIM, limits=limits, picks_best_traces=False)
+        result = explore(spec.program, options, native)
+        assert result == explore(spec.program, replace(options, reduces_liveness=False), native)
+
+
+@thorough
+@pytest.mark.parametrize("limits", [Limits(states=10), Limits(depth=3)])
+def test_no_lassos_are_sought_after_a_limit_if_the_monitor_suspects_nothing(limits, monkeypatch):
+    monkeypatch.delattr(checker, "check_liveness_natively")
+    result = check("Finishing", replace(CLAIM, limits=limits), replace(NATIVE, uses_symmetry=False))
+    assert verdict(result) == Inconclusive(Reason.STATES if limits.states else Reason.DEPTH)
 
 
 def test_a_graph_whose_steps_all_lead_deeper_is_not_peeled(monkeypatch):

@@ -156,6 +156,27 @@ class Raises(Finishing):
         return leads_to(lambda: bool(self.done), lambda: 3 // len(self.done) > 0)
 
 
+class RaisesLate(Finishing):
+    """The goal raises once all have started, which a limit may leave unexpanded."""
+
+    @temporal
+    def claim(self) -> Formula:
+        return leads_to(lambda: True, lambda: len(self.done) // (3 - len(self.started)) >= 0)
+
+
+class RaisesOutside(RaisesLate):
+    """It raises only in an excluded state, which precedes the last levels."""
+
+    @constraint(within=True)
+    def few(self) -> bool:
+        return len(self.started) < 3
+
+    @action
+    def start(self, p: Node) -> None:
+        require(not self.done)
+        self.started.add(p)
+
+
 class NeverTriggered(Finishing):
     @fair("weak")
     def undoing(self) -> bool:
