@@ -16,19 +16,28 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import TypeAlias
+from typing import Final, TypeAlias
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, find_nodes, generator_targets, has_node, is_expr, walk
+from modelcheck.ir.traversal import (
+    Node,
+    find_nodes,
+    generator_targets,
+    has_node,
+    is_expr,
+    walk,
+    walk_with_callees,
+)
 from modelcheck.ir.types import MapType, SetType, Type
 from modelcheck.passes.expr_properties import (
     is_nondeterministic,
     is_partial_operator,
     is_small,
+    may_choose,
     used_local_names,
 )
 from modelcheck.passes.simplify import substitute
@@ -39,6 +48,20 @@ _Variable: TypeAlias = tuple[bool, str]
 
 _TotalMaps: TypeAlias = Mapping[_Variable, tuple[Type, ...]]
 """The maps known to be total, with the key type at each level of nesting that is total."""
+
+_HARMLESS_NODES: Final = (
+    ex.Generator,
+    st.Assign,
+    st.LocalPlace,
+    st.Require,
+    st.If,
+    st.For,
+    st.Break,
+    st.Continue,
+    st.Return,
+    st.CallStmt,
+)
+"""An assignment is as harmless as its place, which is a node of its own."""
 
 
 @frozen
@@ -101,6 +124,24 @@ def drop_domain_guards(function: st.Function) -> st.Function:
                 pass
     kept = tuple(statement for index, statement in enumerate(body) if index not in redundant)
     return replace(function, body=kept) if redundant else function
+
+
+def is_closed_guard(node: Node) -> bool:
+    """Return whether `node` is a guard whose choices can decide nothing but whether it passes.
+
+    It neither raises nor assigns a field, so the rest of the step is the same for all choices that
+    pass. If that rest is disabled, the guard's other choices need not be tried.
+    """
+    if not isinstance(node, st.Require) or not may_choose(node):
+        return False
+    return all(map(_is_harmless, walk_with_callees(node)))
+
+
+def _is_harmless(node: Node) -> bool:
+    """Return whether `node`, without its parts and callee, can neither raise nor assign a field."""
+    if is_expr(node):
+        return isinstance(node, ex.Call | ex.OneOf) or not is_partial_operator(node)
+    return isinstance(node, _HARMLESS_NODES)
 
 
 def _split_conjuncts(statement: Stmt) -> tuple[Stmt, ...]:

@@ -162,6 +162,22 @@ def put(self, is_high: bool):
     if self.n > 50:
         self.mark = 2  # dead
 """
+CHOOSING_GUARD = """
+laps: int = 0
+
+def accepts(self) -> bool:
+    if oneof([0, 100_000]) + 100 * self.laps + self.n == 155_507:
+        return False
+    return True
+
+@action
+def lap(self):
+    require(self.accepts())
+    require(self.n == 39 and self.laps < 777)
+    self.n, self.laps = 0, self.laps + 1
+    if self.laps > 1000:
+        self.mark = 2  # dead
+"""
 CASES = {
     "handler": HANDLER,
     "switches": SWITCHES,
@@ -207,6 +223,12 @@ def dead_lines(*arguments):
 def test_exactly_the_dead_lines_are_reported(case, engine, write_spec):
     marked = write_spec(CASES[case] + (UNCOMPILED if engine == "tier" else ""))
     assert dead_lines("s.py", "--engine", engine.replace("tier", "auto")) == {*marked}
+
+
+@pytest.mark.thorough
+def test_a_line_that_only_a_skipped_choice_runs_is_not_reported(write_spec):
+    marked = write_spec(CHOOSING_GUARD)
+    assert dead_lines("s.py", "--engine", "native") == {*marked}
 
 
 def test_a_dead_handler_is_named_once(write_spec):

@@ -42,6 +42,8 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from modelcheck.compiler.loaded_spec import LoadedSpec
+from modelcheck.ir.stmt import Require
+from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.limits import RESOURCE_LIMITS, Deadline
 from modelcheck.loader.syntax.line_probes import read_probes
 from modelcheck.loader.syntax.traversal import (
@@ -49,6 +51,7 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
+from modelcheck.passes.expr_properties import may_choose
 from modelcheck.runner.cross_check import silenced
 from modelcheck.runner.dead_code.call_graph import (
     CallGraph,
@@ -79,7 +82,7 @@ def with_dead_code(spec: LoadedSpec, result: Result, searched: Searched, limits:
         return result  # The limit may have left the engine in the middle of an update.
 
     def find() -> tuple[DeadCode, ...]:
-        finder = _Finder(spec, result)
+        finder = _Finder(spec, result, _lines_of_choosing_guards(searched))
         dead = finder.find()
         if dead and result.engine == "native":  # Often the cross-check has run every line.
             # Expanding sets more flags, and may stop as soon as no dead code is left.
@@ -95,6 +98,15 @@ def with_dead_code(spec: LoadedSpec, result: Result, searched: Searched, limits:
     if deadline.advice.stopped is not None:
         return result.without_advice(Advice.DEAD_CODE, deadline.advice.stopped)
     return result
+
+
+def _lines_of_choosing_guards(searched: Searched) -> set[int]:
+    """Return the first line of each compiled guard that makes a choice, in whichever file."""
+    if searched.native is None:
+        return set()
+    module = searched.native.fallback.compiled
+    nodes = (node for action in module.actions for node in walk_with_callees(*action.function.body))
+    return {node.span.line for node in nodes if isinstance(node, Require) and may_choose(node)}
 
 
 class _DeadEnd(NamedTuple):
@@ -131,18 +143,19 @@ class _Coverage:
 class _Finder:
     """Finds the dead code of one search, repeatedly, as the witnesses set more flags."""
 
-    def __init__(self, spec: LoadedSpec, result: Result) -> None:
+    def __init__(self, spec: LoadedSpec, result: Result, choosing_lines: set[int]) -> None:
         self._spec, self._graph = spec, CallGraph(spec, result)
         self._exemptions = Exemptions(self._graph, spec, result)
         self._unwitnessed = set(self._graph.entry_points)
         """The names of code that may run natively without leaving a witness.  It only grows."""
+        self._choosing_lines = choosing_lines
 
     def find(self) -> tuple[DeadCode, ...]:
         """Return the code that has not run so far, in source order."""
         graph, coverage = self._graph, _Coverage(self._spec)
         if coverage.is_complete:
             return ()
-        walker = _Walk(graph, self._exemptions, coverage)
+        walker = _Walk(graph, self._exemptions, coverage, self._choosing_lines)
         walker.visit_reachable()
         self._unwitnessed |= walker.inexact_names
         uncertain = graph.closure(self._unwitnessed if graph.is_native else ())
@@ -160,8 +173,15 @@ class _Walk:
     3. It is a single statement that names a function that is dead as a whole.
     """
 
-    def __init__(self, graph: CallGraph, exemptions: Exemptions, coverage: _Coverage) -> None:
+    def __init__(
+        self,
+        graph: CallGraph,
+        exemptions: Exemptions,
+        coverage: _Coverage,
+        choosing_lines: set[int],
+    ) -> None:
         self._graph, self._exemptions, self._coverage = graph, exemptions, coverage
+        self._choosing_lines = choosing_lines
         self._dead: list[_DeadEnd] = []
         self._pending = [*graph.roots]
         self._named: set[str] = set()
@@ -260,6 +280,8 @@ class _Walk:
             exits = of_type(walk(node), ast.Return, ast.Break, ast.Raise)
             has_exited = any(self._coverage.has_run(definition, statement) for statement in exits)
             return has_exited or "require" in mentioned_names(walk(node))
+        if isinstance(node, ast.expr) and node.lineno in self._choosing_lines:
+            return True  # Compiled code may skip some of the guard's choices.
         is_call = isinstance(node, ast.Call) and unqualified_name(node.func) in _INEXACT_CALLS
         return is_call or isinstance(node, ast.Raise | ast.FunctionDef)
 

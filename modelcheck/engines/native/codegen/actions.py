@@ -13,6 +13,7 @@ from modelcheck.engines.native.abi import kernel_structs
 from modelcheck.engines.native.codegen import binding_loops, state_access
 from modelcheck.engines.native.codegen.branch_probes import BranchReporter, store_hits
 from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
+from modelcheck.engines.native.codegen.lowering.choice_pruning import ChoicePruner
 from modelcheck.engines.native.codegen.lowering.context import (
     EmitScope,
     LoweringContext,
@@ -23,6 +24,7 @@ from modelcheck.engines.native.codegen.step_labels import emit_label
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
+from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.writes import written_fields
 from modelcheck.passes.expr_properties import may_choose
 from modelcheck.passes.field_promotion import promote_fields
@@ -30,6 +32,7 @@ from modelcheck.passes.guard_hoisting import (
     binding_invariant_guards,
     drop_domain_guards,
     hoist_guards,
+    is_closed_guard,
 )
 from modelcheck.source.frozen import frozen
 
@@ -297,19 +300,24 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
         for parameter, word in zip(parameters, words, strict=False)
     }
     done = emitter.new_block("done")
+    emitter.disabled = emitter.new_block("abandoned")
     if hits is not None:
-        emitter.branch_count, emitter.disabled = 0, emitter.new_block("abandoned")
+        emitter.branch_count = 0
+    pruner = None
+    if any(map(is_closed_guard, walk_with_callees(*body.body))):
+        pruner = ChoicePruner(emitter, choices)
     scope = EmitScope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
-    emit_body(replace(context, choices=choices), body.body, scope)
+    emit_body(replace(context, choices=choices, pruner=pruner), body.body, scope)
     emitter.continue_in(done)
     fields.store_successor(out)
     size = emitter.builder.function.size - _INSTRUCTIONS_PER_PROBE * (emitter.branch_count or 0)
     store_hits(emitter, hits)
     emitter.builder.ret(llvm.Constant(llvm.I32, TAKEN))
-    if hits is not None:
-        emitter.builder.position_at_end(emitter.disabled)
-        store_hits(emitter, hits)
-        emitter.builder.ret(llvm.Constant(llvm.I32, _DISABLED))
+    emitter.builder.position_at_end(emitter.disabled)
+    if pruner is not None:
+        pruner.emit_backjump()
+    store_hits(emitter, hits)
+    emitter.builder.ret(llvm.Constant(llvm.I32, _DISABLED))
     function = emitter.finalise()
     if size < _INLINE_THRESHOLD and emitter.arena is None:
         function.attributes.append("alwaysinline")

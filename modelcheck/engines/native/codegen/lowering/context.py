@@ -7,6 +7,7 @@ from dataclasses import field, replace
 from typing import TypeAlias
 
 from modelcheck.engines.native.abi.bailouts import Unsupported
+from modelcheck.engines.native.codegen.lowering.choice_pruning import ChoicePruner
 from modelcheck.engines.native.codegen.lowering.memoisation import Memoiser
 from modelcheck.engines.native.codegen.values.array_runtime import with_temporary_arrays
 from modelcheck.engines.native.codegen.values.ssa_values import ReadOnlyVariable, TypedValue
@@ -108,6 +109,8 @@ class LoweringContext:
         Callable[[LoweringContext, Happened | Possible, EmitScope], Value] | None
     ) = None
     memoiser: Memoiser | None = None
+    pruner: ChoicePruner | None = None
+    """Set in an action that has a closed guard."""
 
     def emit_value(self, expr: Expr, scope: EmitScope) -> TypedValue:
         """Emit an expression. Raises `Unsupported` if it cannot be compiled."""

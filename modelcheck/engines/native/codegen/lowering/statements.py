@@ -43,6 +43,7 @@ from modelcheck.ir.types import NEVER, IntType, ListType, MapType, NeverType, Ty
 from modelcheck.ir.writes import written_fields, written_locals
 from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.fallible_searches import fallible_loops
+from modelcheck.passes.guard_hoisting import is_closed_guard
 from modelcheck.passes.range_analysis import infer_local_bounds, infer_result_bounds
 from modelcheck.passes.single_assignments import single_assignments, slice_for_bounds
 
@@ -72,6 +73,9 @@ def _emit_statement(
     match statement:
         case st.Assign(place=place, value=value):
             _emit_assignment(context, place, emit_for(context, value, scope, target), scope)
+        case st.Require(test=test) if context.pruner is not None and is_closed_guard(statement):
+            with context.pruner.closed_guard():
+                emitter.disable_unless(context.emit_guard(test, scope))
         case st.Require(test=test):
             emitter.disable_unless(context.emit_guard(test, scope))
         case st.Fail(is_recursion=True):
