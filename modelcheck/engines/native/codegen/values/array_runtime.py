@@ -231,9 +231,11 @@ def merge(
     """Merge two sorted arrays into `out`, and return its length; see `Keep`.
 
     A step usually adds a few entries to many, so the left entries are copied in runs. A galloping
-    search finds the end of each run, which keeps the merge linear if the lengths are alike.
+    search, from the mean length of a run, finds where each ends. That is a binary search for one
+    entry, and takes linear time if the lengths are alike.
     """
     start, length = code.variable(0), code.variable(0)
+    mean_run = left_length // (right_length + 1)
 
     def append(kind: U64 | int, source: U64, count: U64) -> None:
         with code.when((keep >> kind & 1).differs(0) & count.differs(0)):
@@ -247,7 +249,7 @@ def merge(
         kind = code.variable(GREATER)
         with code.loop() as search:
             search.break_if(low.get() >= high.get())
-            doubled, middle = low.get() * 2 - first, (low.get() + high.get()) >> 1
+            doubled, middle = low.get() * 2 - first + mean_run, (low.get() + high.get()) >> 1
             probe = code.select(doubled < middle, doubled, middle)
             result = _compare(order, _at(left, probe, stride), entry)
             low.set(code.select(result.equals(LESS), probe + 1, low.get()))
