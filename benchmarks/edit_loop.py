@@ -24,6 +24,7 @@ from comparison.measure import Command, CommandFailedError, OutOfTimeError, meas
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 PORTS: Final = "benchmarks/specs/implementations"
+LARGE: Final = "benchmarks/specs/large"
 TIME_LIMIT_S: Final = 300
 
 NATIVE_PORTS: Final = {
@@ -64,6 +65,7 @@ class Model(NamedTuple):
     name: str
     spec: str
     parameters: tuple[str, ...] = ()
+    max_states: int | None = None
 
 
 class Run(NamedTuple):
@@ -106,6 +108,11 @@ GROUPS: Final = {
     "fix": [_port(name, "Fixed") for name in NATIVE_PORTS],
     "scaled": [_port(name, "Fixed", parameters) for name, parameters in SCALED_PORTS.items()],
     "library": [Model(name, f"specs/{name}.py") for name in ("isis", "two_phase_commit")],
+    "search": [
+        Model("jgroups", f"{LARGE}/jgroups_toa.py::ToaFixed", max_states=3_000_000),
+        Model("hotstuff", f"{LARGE}/hotstuff_signers.py::HotStuffFixed"),
+        Model("paxos", f"{LARGE}/paxos_numbered_nodes.py::PaxosFixed", ("MAX_ROUND=3",), 3_000_000),
+    ],
 }
 
 
@@ -114,10 +121,14 @@ def run_check(model: Model, checkout: Path) -> Run:
 
     Raises: `CommandFailedError` unless it gives a verdict, `OutOfTimeError`.
     """
-    parameters = [word for parameter in model.parameters for word in ("-p", parameter)]
+    options = [word for parameter in model.parameters for word in ("-p", parameter)]
+    verdicts = {"holds", "violated"}
+    if model.max_states is not None:
+        options += ["--max-states", str(model.max_states)]
+        verdicts.add("inconclusive")
     with TemporaryDirectory(prefix="edit-loop-") as folder:
         command = Command(
-            (find_mc(), "check", str(ROOT / model.spec), *parameters, "--json"),
+            (find_mc(), "check", str(ROOT / model.spec), *options, "--json"),
             (("PYTHONPATH", str(checkout)), ("MODELCHECK_CACHE", str(Path(folder, "cache")))),
             exit_code=None,
         )
@@ -125,7 +136,7 @@ def run_check(model: Model, checkout: Path) -> Run:
     # The output also has the notes of standard error.
     line = re.search(r"^\{.*", measurement.output, re.MULTILINE)
     report = json.loads(line[0]) if line else {}
-    if report.get("verdict") not in {"holds", "violated"}:
+    if report.get("verdict") not in verdicts:
         message = f"no verdict from {checkout}: {measurement.output[-300:]}"
         raise CommandFailedError(message)
     result = {key: report[key] for key in ("exit_code", "distinct", "generated", "depth")}

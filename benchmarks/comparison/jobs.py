@@ -12,6 +12,7 @@ from typing import Final
 from comparison.measure import Command
 from comparison.models import Case, Counts
 from comparison.outputs import SearchStatistics, parse_modelcheck_output
+from modelcheck.host.resources import usable_cpus
 
 OURS: Final = "ours"
 OURS_CACHED: Final = "ours, cached"
@@ -20,8 +21,8 @@ OURS_ONE_WORKER: Final = "ours, cached, 1 worker"
 OURS_NO_LEMMAS: Final = "ours, no lemmas"
 OURS_SAFETY_ONLY: Final = "ours, safety only"
 
-WORKERS: Final = 2
-"""The number of search threads of every checker that can use several."""
+WORKERS: Final = min(2, usable_cpus())
+"""The number of search threads of every checker that can use several; 1 under `taskset -c 0`."""
 
 
 @dataclass(frozen=True)

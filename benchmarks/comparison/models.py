@@ -12,6 +12,7 @@ BENCHMARKS_DIR: Final = Path(__file__).resolve().parents[1]
 
 _LIBRARY: Final = BENCHMARKS_DIR.parent / "specs"
 _PORTS: Final = BENCHMARKS_DIR / "specs" / "implementations"
+_LARGE: Final = BENCHMARKS_DIR / "specs" / "large"
 
 
 @dataclass(frozen=True)
@@ -64,6 +65,8 @@ class Case:
     sizes: tuple[int, ...]
     counts: Counts
     uses_symmetry: bool = False
+    peer_counts: Counts | None = None
+    """The peers' counts, if their model merges choices that lead to the same successor."""
 
 
 GRID: Final = System(
@@ -164,6 +167,27 @@ PULSAR: Final = System(
     parameters=("MAX_FAULTS",),
     is_exported=True,
     claims=("acknowledged_is_stored", "stored_once"),
+)
+
+NUMBERED_PAXOS: Final = System(
+    spec=_LARGE / "paxos_numbered_nodes.py::PaxosFixed",
+    parameters=("MAX_ROUND",),
+    is_exported=True,
+    claims=("history.validity", "history.integrity", "history.uniform_agreement"),
+)
+
+HOTSTUFF: Final = System(
+    spec=_LARGE / "hotstuff_signers.py::HotStuffFixed",
+    parameters=("ROUNDS", "MAX_BLOCKS"),
+    is_exported=True,
+    claims=("one_vote_per_round", "history.integrity", "history.agreement"),
+)
+
+JGROUPS: Final = System(
+    spec=_LARGE / "jgroups_toa.py::ToaFixed",
+    parameters=("MAX_MESSAGES", "MAX_DESTINATIONS"),
+    is_exported=True,
+    claims=("history.no_duplication", "history.global_order"),
 )
 
 ISIS: Final = System(

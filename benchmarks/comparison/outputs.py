@@ -88,8 +88,9 @@ def parse_c_baseline_output(text: str) -> SearchStatistics:
 
 def parse_modelcheck_output(text: str) -> SearchStatistics:
     """Parse modelcheck's JSON report.  Raises: `UnreadableOutputError`."""
+    line = re.search(r"^\{.*", text, re.MULTILINE)  # The notes of standard error surround it.
     try:
-        report = json.loads(text)
+        report = json.loads(line[0] if line else text)
     except json.JSONDecodeError:
         raise UnreadableOutputError(_last_lines(text)) from None
     if report["verdict"] != "holds" or not report["complete"]:

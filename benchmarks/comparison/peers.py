@@ -124,7 +124,7 @@ def peer_jobs(case: Case, tools: Tools) -> tuple[Job, ...]:
         read: Callable[[str], SearchStatistics],
         commands: Callable[[Path], tuple[Command, ...]],
     ) -> None:
-        jobs.append(Job(case.name, checker, commands, read, case.counts))
+        jobs.append(Job(case.name, checker, commands, read, case.peer_counts or case.counts))
 
     if system.c_baseline is not None and cc is not None:
         add(C_BASELINE, parse_c_baseline_output, lambda folder: _c_commands(cc, case, folder))
@@ -146,7 +146,8 @@ def restrict_config(config: str, case: Case) -> str:
     """
     model, _, _ = config.partition("INVARIANT")
     symmetry = "SYMMETRY Symmetry\n" if case.uses_symmetry else ""
-    return f"{model}INVARIANTS {' '.join(case.system.claims)}\n{symmetry}"
+    invariants = " ".join(case.system.claims).replace(".", "_")  # as `mc export` names them
+    return f"{model}INVARIANTS {invariants}\n{symmetry}"
 
 
 def _tlc_commands(java: str, jar: Path, case: Case, folder: Path) -> tuple[Command, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -11,9 +12,12 @@ from comparison.models import (
     BAG,
     DASK,
     HINDSIGHT,
+    HOTSTUFF,
     ISIS,
+    JGROUPS,
     LINKS,
     MULTI_PAXOS,
+    NUMBERED_PAXOS,
     PLAIN_BRACHA,
     PLAIN_ISIS,
     PULSAR,
@@ -70,8 +74,16 @@ PORTS: Final = (
     measured_case("dask", DASK, (4, 2), Counts(113_870, 452_598), uses_symmetry=True),
     measured_case("hindsight", HINDSIGHT, (3, 3), Counts(104_956, 345_323), uses_symmetry=False),
     measured_case("pulsar", PULSAR, (32,), Counts(102_806, 480_904), uses_symmetry=False),
+    measured_case(
+        "numbered-paxos", NUMBERED_PAXOS, (2,), Counts(748_538, 3_903_962), uses_symmetry=False
+    ),
+    replace(
+        measured_case("hotstuff", HOTSTUFF, (5, 3), Counts(103_991, 1_763_417), uses_symmetry=True),
+        peer_counts=Counts(103_991, 300_321),
+    ),
+    measured_case("jgroups", JGROUPS, (3, 2), Counts(763_072, 2_865_892), uses_symmetry=False),
 )
-"""Ported implementations, whose nodes are objects, with just over 100,000 states."""
+"""Ported implementations, whose nodes are objects, with 100,000 to 800,000 states."""
 
 QUICK: Final = (
     measured_case("raft", RAFT, (2, 1, 2, 1, 1), Counts(1_727, 6_719), uses_symmetry=False),

@@ -23,7 +23,7 @@ from comparison.outcomes import (
     peak_memory_bytes,
     wall_time_spread,
 )
-from comparison.peers import C_BASELINE, RUMUR, SPIN, TLC
+from comparison.peers import C_BASELINE, PEERS, RUMUR, SPIN, TLC
 
 _CHECKERS: Final = (
     OURS,
@@ -76,7 +76,8 @@ def _format_row(outcomes: Sequence[Outcome], case: Case, checker: str) -> tuple[
     ours = wall_time_spread(outcomes, case.name, OURS)
     explore = explore_time_spread(outcomes, case.name, checker)
     search = explore if checker == OURS_NO_CROSS_CHECK else None
-    distinct, generated = case.counts.distinct, case.counts.generated
+    counts = (case.peer_counts or case.counts) if checker in PEERS else case.counts
+    distinct, generated = counts.distinct, counts.generated
     return (
         case.name,
         checker,

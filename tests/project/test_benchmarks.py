@@ -130,6 +130,11 @@ def test_each_checkers_output_parses_to_the_counts_of_two_phase_commit() -> None
     assert parse_modelcheck_output(our_report()).agrees_with(expected)
 
 
+def test_the_notes_around_our_report_are_ignored() -> None:
+    text = f"note: not run: vacuity\n{our_report()}\nnote: another\n"
+    assert parse_modelcheck_output(text).agrees_with(two_phase_commit(4).counts)
+
+
 def test_a_rounded_transition_count_agrees_to_its_printed_precision() -> None:
     text = SPIN_OUTPUT.replace("8258 trans", "1.235584e+08 trans").replace("1568 st", "10340352 st")
     statistics = parse_spin_output(text)
@@ -431,6 +436,14 @@ def test_tlc_checks_only_the_invariants_of_an_exported_model_that_we_check() -> 
     expected = f"{model}INVARIANTS agreement proposals_keep_chosen_values\n"
     assert restrict_config(exported, cases["paxos"]) == expected
     assert restrict_config(exported, cases["paxos symmetry"]) == f"{expected}SYMMETRY Symmetry\n"
+
+
+def test_tlc_gets_the_exported_names_and_its_own_counts(tmp_path: Path) -> None:
+    (case,) = (case for case in PORTS if case.name == "hotstuff symmetry")
+    assert "history_agreement" in restrict_config("INVARIANTS\n", case).split()
+    (tlc,) = peer_jobs(case, Tools("java", tmp_path / "tla2tools.jar", None, None, None))
+    assert tlc.counts.distinct == case.counts.distinct
+    assert tlc.counts.generated < case.counts.generated
 
 
 @pytest.mark.needs("cc")
