@@ -264,8 +264,11 @@ class _NativeCheck:
         selected = [*self.module.liveness_claims(names), *self.module.fair_refinements(names)]
         # After a limit, lassos are sought among the expanded states, which the monitor has seen.
         # With symmetry they are sought in an unreduced graph, whose last level has other states.
-        is_monitored = stopped in {Reason.STATES, Reason.DEPTH} and self.group.order == 1
-        if is_monitored and {claim.name for claim in selected} <= monitor.unsuspected_claims():
+        if (
+            stopped in (Reason.STATES, Reason.DEPTH)
+            and self.group.order == 1
+            and {claim.name for claim in selected} <= monitor.unsuspected_claims()
+        ):
             from modelcheck.liveness.checker import unchecked_liveness_result  # slow to import
 
             return unchecked_liveness_result(self.module, names, stopped)
