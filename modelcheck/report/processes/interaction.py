@@ -23,7 +23,13 @@ class Interaction:
     def __init__(self, attribution: Attribution, named: Sequence[Value] = ()) -> None:
         """Infer the messages of a trace.  The processes in `named` have a lane even if idle."""
         self._attribution, trace = attribution, attribution.trace
-        arrows = infer_arrows(attribution)
+        # An end without a participant is drawn only in the lane of its step.
+        arrows = [
+            arrow
+            for arrow in infer_arrows(attribution)
+            if (arrow.source or attribution.actors[arrow.sent] is None)
+            and (arrow.target or attribution.actors[arrow.taken or 0] is None)
+        ]
         ends = (end for arrow in arrows for end in (arrow.source, arrow.target))
         self.participants = lanes.trace_participants(
             attribution.module,
