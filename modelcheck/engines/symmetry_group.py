@@ -77,6 +77,12 @@ def asymmetric_constants(module: Module, group: SymmetryGroup) -> list[Cause]:
     return causes
 
 
+def asymmetric_values(module: Module, sort: ty.SortType) -> list[Value]:
+    """Return the distinct values that the spec reads and that a permutation of `sort` changes."""
+    values = dict.fromkeys(constant.value for constant in _constants_read(module))
+    return [value for value in values if len(_equivalence_classes(sort, [value])) > 1]
+
+
 def _equivalence_classes(sort: ty.SortType, constants: list[Value]) -> tuple[tuple[int, ...], ...]:
     classes: list[list[int]] = []
     for element in range(sort.size):

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from modelcheck.engines.symmetry_group import asymmetric_values
 from modelcheck.ir.types import EnumType, RecordType, SortType
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.semantics.interpreter.domains import enumerate_type
@@ -163,11 +164,18 @@ def _symmetry_permutations(sort: SortType, context: ExportContext) -> syntax.Ter
             syntax.concat(head, left.text, " = ", right.text), syntax.Precedence.OPEN
         )
 
-    tests: list[syntax.Term] = []
+    constants: dict[Value, syntax.Term] = {}
     for declared in context.module.constants:
         is_named = declared.name in values.constants
         constant = values.reference(declared.name) if is_named else values.literal(declared.value)
-        match declared.value:
+        constants.setdefault(declared.value, constant)
+    # The file need not declare a default of a record, or a constant that it imports.
+    for preserved in asymmetric_values(context.module, sort):
+        constants.setdefault(preserved, values.literal(preserved))
+
+    tests: list[syntax.Term] = []
+    for preserved, constant in constants.items():
+        match preserved:
             case Atom(type_name) if type_name == sort.name:
                 tests.append(syntax.compare(syntax.apply_function(p, constant), "=", constant))
             case MapValue(items) if {key for key, _ in items} == members and not any(

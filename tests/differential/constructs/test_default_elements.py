@@ -1,8 +1,10 @@
 """A record's default may be a named element of a symmetric sort, which symmetry then fixes."""
 
 import pytest
+from support.engines import load_program
 
 import modelcheck
+from modelcheck.tla.module import export_module
 
 pytestmark = pytest.mark.thorough
 
@@ -63,3 +65,12 @@ def test_a_default_whose_name_is_rebound_does_not_take_the_new_value(write):
     result = modelcheck.check(write("spec.py", text))
     assert result.claims["votes"].verdict == "violated"
     assert [reason.code for reason in result.not_compiled] == ["MC185"]
+
+
+@pytest.mark.parametrize(
+    ("claim", "name"), [(IS_DEFAULT, "Server1"), (FOLLOWS, "LEADER")], ids=["unread", "read"]
+)
+def test_the_symmetry_of_an_export_fixes_a_default(write, claim, name):
+    text = SPEC.format(before=LEADER, default="LEADER", after="", claim=claim)
+    module = export_module(load_program(write("spec.py", text), "Cluster").module)
+    assert rf"Symmetry == {{p \in Permutations(Server) : p[{name}] = {name}}}" in module.text
