@@ -8,15 +8,24 @@ and timers that are due join the queue between two iterations, in the order of t
 from __future__ import annotations
 
 import asyncio
+import math
+import sys
 from collections import deque
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Coroutine
 from contextvars import Context
+from functools import cache
 from itertools import count
 from typing import Any, NoReturn, Self, TypeVar
 
 from modelcheck.lang import Disabled
 
 _T = TypeVar("_T")
+
+_BLOCKING_EVENTS = frozenset(
+    {"socket.connect", "socket.sendto", "socket.sendmsg", "socket.getaddrinfo"}
+    | {"socket.getnameinfo", "socket.gethostbyname", "socket.gethostbyaddr", "time.sleep"}
+)
+"""The audit events (PEP 578) of calls that bypass the loop.  `time.sleep` has one from 3.13."""
 
 
 class BlockingCall(BaseException):
@@ -50,6 +59,18 @@ def _refused(name: str, instead: str) -> Callable[..., NoReturn]:
     return refuse
 
 
+def _refuse_blocking_event(event: str, _arguments: object) -> None:
+    if event in _BLOCKING_EVENTS and isinstance(asyncio._get_running_loop(), EventLoop):  # noqa: SLF001
+        message = f"`{event}` would block, or use the network; `patch` the function that calls it"
+        raise BlockingCall(message)
+
+
+@cache
+def _install_audit_hook() -> None:
+    """Add the hook once.  It cannot be removed, so a process that runs no loop goes without it."""
+    sys.addaudithook(_refuse_blocking_event)
+
+
 class EventLoop(asyncio.AbstractEventLoop):
     """An event loop for a field of a spec.  Within `with loop:`, it is the running loop."""
 
@@ -63,19 +84,28 @@ class EventLoop(asyncio.AbstractEventLoop):
         """The callbacks that wait for a time, earliest first."""
         self.now = 0.0
         self._left_in_iteration = 0
-        self._outer_loops: list[asyncio.AbstractEventLoop | None] = []
+        self._outer: list[tuple[asyncio.AbstractEventLoop | None, tuple[Any, Any]]] = []
+        """The running loop and the hooks of asynchronous generators, before each `with`."""
 
     # What a spec calls
 
     def __enter__(self) -> Self:
         """Become the running loop."""
-        self._outer_loops.append(asyncio._get_running_loop())  # noqa: SLF001  # meant for loops
+        _install_audit_hook()
+        self._outer.append((asyncio._get_running_loop(), sys.get_asyncgen_hooks()))  # noqa: SLF001  # meant for loops
         asyncio._set_running_loop(self)  # noqa: SLF001
+        sys.set_asyncgen_hooks(None, self._close_later)
         return self
 
     def __exit__(self, *_: object) -> None:
         """Restore the loop that was running before."""
-        asyncio._set_running_loop(self._outer_loops.pop())  # noqa: SLF001
+        loop, hooks = self._outer.pop()
+        asyncio._set_running_loop(loop)  # noqa: SLF001
+        sys.set_asyncgen_hooks(*hooks)
+
+    def _close_later(self, abandoned: AsyncGenerator[Any, Any]) -> None:
+        """Run a generator's `finally` in a task of its own, as asyncio does, since it may await."""
+        self.call_soon(self.create_task, abandoned.aclose())
 
     def start(self, coroutine: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
         """Like `create_task`, but if the task raises, so does the `step` that runs it."""
@@ -110,8 +140,8 @@ class EventLoop(asyncio.AbstractEventLoop):
             self.step()
 
     def advance(self) -> None:
-        """Move the clock to the earliest deadline.  Raises: `Disabled` if there is no timer."""
-        if not self.timers:
+        """Move the clock to the earliest deadline.  Raises: `Disabled` if none is finite."""
+        if not self.timers or self.timers[0].when() == math.inf:
             raise Disabled
         self.now = max(self.now, self.timers[0].when())
         self._release_due_timers()

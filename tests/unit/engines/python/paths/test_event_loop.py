@@ -1,6 +1,10 @@
 """The bundled event loop schedules as asyncio's own does, and does no I/O."""
 
 import asyncio
+import math
+import socket
+import sys
+import time
 
 import pytest
 
@@ -81,3 +85,47 @@ def test_a_call_that_needs_io_is_an_error_that_a_library_does_not_swallow(call, 
     loop.create_task(careless())
     with pytest.raises(BlockingCall, match=f"`loop.{name}` would block"):
         loop.settle()
+
+
+def test_an_abandoned_asynchronous_generator_is_closed_as_by_the_real_loop():
+    async def numbers(log):
+        try:
+            yield 1
+        finally:
+            log.append("closing")
+            await asyncio.sleep(0)
+            log.append("closed")
+
+    async def first(log):
+        async for _ in numbers(log):
+            break
+        for turn in range(4):
+            log.append(turn)
+            await asyncio.sleep(0)
+
+    expected, actual, loop, hooks = [], [], EventLoop(), sys.get_asyncgen_hooks()
+    asyncio.run(first(expected))
+    loop.start(first(actual))
+    loop.settle()
+    assert (actual, sys.get_asyncgen_hooks()) == (expected, hooks)
+
+
+def test_an_infinite_sleep_does_not_end():
+    loop = EventLoop()
+    loop.start(asyncio.sleep(math.inf))
+    loop.settle()
+    with pytest.raises(Disabled):
+        loop.advance()
+
+
+def test_a_plain_socket_connects_only_outside_the_loop():
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.socket() as client:
+        with EventLoop(), pytest.raises(BlockingCall, match=r"`socket\.connect` would block"):
+            client.connect(server.getsockname())
+        client.connect(server.getsockname())
+
+
+@pytest.mark.skipif(sys.version_info < (3, 13), reason="`time.sleep` has no audit event")
+def test_a_blocking_sleep_is_an_error():
+    with EventLoop(), pytest.raises(BlockingCall, match=r"`time\.sleep` would block"):
+        time.sleep(0.001)
