@@ -27,7 +27,7 @@ from typing import Final
 import pytest
 from hypothesis import settings
 from support.documents.json_schema import schema_errors
-from support.fixtures import mc, write  # noqa: F401  # fixtures
+from support.fixtures import close_abandoned_coroutines, mc, write  # noqa: F401  # fixtures
 from support.golden import Golden
 
 from modelcheck.commands.check.command import TIER_TRIAL_STEPS

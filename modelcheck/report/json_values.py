@@ -7,6 +7,7 @@ A map whose keys have no name of their own (records, say) is a list of pairs.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from json import dumps
@@ -23,6 +24,8 @@ from modelcheck.source.decoding import is_json_list, is_json_object
 Json: TypeAlias = None | bool | int | float | str | list["Json"] | dict[str, "Json"]
 
 _MAX_SHOWN_LENGTH, _MAX_SHOWN_KEYS = 40, 3
+_TASK_LINE = re.compile(r'("(?:at|within)": "[^"]* \([^"]*\.py):\d+(?=\)")')
+"""The position of suspended code, such as `"at": "user (spec.py:9)"`, up to its line number."""
 
 
 class DecodeError(ValueError):
@@ -33,20 +36,25 @@ class SavedValue(val.Atom):
     """A value that was saved without a type.  It equals every value with the same JSON.
 
     JSON alone cannot tell a string from an element, or a set from a list, but a replay can.
+    The line numbers of tasks are ignored, so that a trace survives an edit that moves lines.
     """
 
     def __init__(self, json: object) -> None:
         """Keep `json`, and a text for messages."""
         super().__init__("", json if isinstance(json, str) else dumps(json, ensure_ascii=False), 0)
-        object.__setattr__(self, "_json", dumps(json, sort_keys=True))
+        object.__setattr__(self, "_json", _comparable_text(json))
 
     def __eq__(self, other: object) -> bool:  # any `Value`
         if isinstance(other, SavedValue):
             return self._json == other._json
-        return self._json == dumps(encode(cast("Value", other)), sort_keys=True)
+        return self._json == _comparable_text(encode(cast("Value", other)))
 
     __hash__ = val.Atom.__hash__
     _json: str
+
+
+def _comparable_text(json: object) -> str:
+    return _TASK_LINE.sub(r"\1", dumps(json, sort_keys=True))
 
 
 def encode(value: Value) -> Json:

@@ -70,7 +70,7 @@ def search_and_cross_check(
     if spec.has_path_states:
         from modelcheck.runner.drivers.paths import search_paths  # seldom needed
 
-        return search_paths(spec, options, observer, is_confirmed=engine_options.cross_check != 0)
+        return search_paths(spec, options, observer)
     start, budget, searches = time.monotonic(), engine_options.cross_check, list["Searched"]()
     recording = options if budget == 0 else replace(options, on_searched=searches.append)
     found: list[Result] = []

@@ -10,10 +10,14 @@ A file that always needs the same options or template adds them in a fixture wit
 
 from __future__ import annotations
 
+import gc
 import json
 import shlex
+from collections.abc import Iterator
 from dataclasses import dataclass
+from inspect import CORO_CREATED, getcoroutinestate
 from pathlib import Path
+from types import CoroutineType
 from typing import Any, Protocol
 
 import pytest
@@ -89,3 +93,19 @@ def write(tmp_path: Path) -> Write:
         return path
 
     return write_file
+
+
+ABANDONS_TASKS = [
+    pytest.mark.filterwarnings("ignore:coroutine .* was never awaited:RuntimeWarning"),
+    pytest.mark.usefixtures("close_abandoned_coroutines"),
+]
+"""The marks of a module that checks asyncio code: each restart with paths abandons a task."""
+
+
+@pytest.fixture(scope="module")
+def close_abandoned_coroutines() -> Iterator[None]:
+    """Keep their warnings out of later modules, in which a cache may release them."""
+    yield
+    for obj in gc.get_objects():
+        if type(obj) is CoroutineType and getcoroutinestate(obj) == CORO_CREATED:
+            obj.close()

@@ -6,12 +6,17 @@ import sys
 from textwrap import dedent, indent
 
 import pytest
+from support.fixtures import ABANDONS_TASKS
 
+from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers import paths
 
-pytestmark = pytest.mark.thorough_except(
-    "test_a_position_that_the_key_may_miss_does_not_hide_the_violation"
-)
+pytestmark = [
+    pytest.mark.thorough_except(
+        "test_a_position_that_the_key_may_miss_does_not_hide_the_violation"
+    ),
+    *ABANDONS_TASKS,
+]
 
 HEAD = """\
 import asyncio, itertools
@@ -74,7 +79,6 @@ UNDECIDABLE = """
     def small(self) -> bool:
         return self.calls < 2
 """
-QUICK = "--cross-check off --json"
 
 
 def one_task(body, members="", top=""):
@@ -110,6 +114,7 @@ class S(Spec):
 @pytest.fixture
 def counting_library(write, monkeypatch):
     """Provide a module `runs`, outside the spec's folder, that counts its calls in a global."""
+    monkeypatch.setenv("PYTHONHASHSEED", "1")  # A replay that fails then tries no other seed.
     text = "N = -1\ndef bump():\n    global N\n    N += 1\n    return N\n"
     folder = write("site-packages/runs.py", text).parent
     monkeypatch.syspath_prepend(folder)
@@ -118,13 +123,24 @@ def counting_library(write, monkeypatch):
     sys.modules.pop("runs", None)
 
 
+@pytest.fixture
+def replay_in_process(monkeypatch):
+    """Save the start of an interpreter, for a spec that changes no global."""
+
+    def replay(spec, path, hit):
+        return paths._replay(spec_loading.path_model(spec), path, hit)  # noqa: SLF001
+
+    monkeypatch.setattr(paths, "_replay_in_new_interpreter", replay)
+
+
 def violations(done):
     return {p["name"]: p["depth"] for p in done.json["properties"] if p["verdict"] == "violated"}
 
 
+@pytest.mark.usefixtures("replay_in_process")
 def test_a_position_that_the_key_may_miss_does_not_hide_the_violation(mc, write):
     body = "for delay in (0, 0, 0):\n    await asyncio.sleep(delay)\nself.n = 3"
-    done = mc(f"check {QUICK}", write("s.py", one_task(body)))
+    done = mc("check --json", write("s.py", one_task(body)))
     assert (done.code, violations(done)) == (12, {"small": 4})
 
 
@@ -166,6 +182,7 @@ def test_a_command_that_copies_states_says_so(command, mc, write, monkeypatch, t
     assert (done.code, "this command copies states" in done.flat) == (150, True)
 
 
+@pytest.mark.usefixtures("replay_in_process")
 def test_a_manifest_can_expect_only_the_violation(mc, write):
     spec, gate = write("bank.py", BANK), "gate --cross-check off"
     assert "holds suspended code" in mc("gate --write --yes", spec).text
@@ -177,12 +194,13 @@ def test_a_manifest_can_expect_only_the_violation(mc, write):
         assert mc(gate, spec).code != 0
 
 
+@pytest.mark.usefixtures("replay_in_process")
 def test_a_variant_is_as_declared_only_with_all_its_violations(mc, write):
     variants = (
         '\n@variant(breaks=["solvent"])\nclass Found(Bank): pass\n'
         '\n@variant(breaks=["solvent", "deadlock"])\nclass Missed(Bank): pass\n'
     )
-    done = mc(f"check {QUICK} --variant all", write("bank.py", BANK + variants))
+    done = mc("check --json --variant all", write("bank.py", BANK + variants))
     assert [json.loads(line)["exit_code"] for line in done.out.splitlines()] == [12, 0, 20]
 
 
@@ -240,14 +258,16 @@ def test_the_gate_neither_records_nor_accepts_the_absence_of_a_violation(mc, wri
         *("object as argument", "no key"),
     ],
 )
+@pytest.mark.usefixtures("replay_in_process")
 def test_a_step_means_what_it_does_with_stored_states(body, members, expected, mc, write):
     spec = write("s.py", one_task(body, members))
-    done = mc(f"check {QUICK}", spec)
+    done = mc("check --json", spec)
     assert violations(done) == expected
     if expected:
         assert mc("replay", spec, write("trace.json", done.out)).code == 0
 
 
+@pytest.mark.usefixtures("replay_in_process")
 def test_a_generator_needs_no_event_loop(mc, write):
     text = f"""{HEAD}
 def numbers():
@@ -269,7 +289,7 @@ class S(Spec):
     def small(self) -> bool:
         return self.n < 2
 """
-    assert violations(mc(f"check {QUICK}", write("s.py", text))) == {"small": 3}
+    assert violations(mc("check --json", write("s.py", text))) == {"small": 3}
 
 
 @pytest.mark.usefixtures("counting_library")
@@ -278,7 +298,9 @@ def test_a_violation_that_other_paths_have_caused_is_not_reported(mc, write):
     members = (
         "@action\ndef other(self) -> None:\n    require(self.loop.tasks != {})\n    self.n = -1"
     )
-    done = mc("check --json", write("s.py", one_task(body, members, "import runs")))
+    done = mc(
+        "check --json --cross-check off", write("s.py", one_task(body, members, "import runs"))
+    )
     assert (done.code, done.json["reason"]) == (20, "cross-check")
     assert "did not recur" in done.text
 
@@ -307,4 +329,52 @@ def test_a_path_beyond_the_limit_ends_the_search_with_a_note(mc, write, monkeypa
 def test_a_changed_global_does_not_keep_a_spec_from_its_first_task(mc, write):
     text = BANK.replace("SAFE = False", "SAFE = False\nimport runs")
     text += "\n    @init\n    def start(self) -> None:\n        runs.bump()\n"
-    assert violations(mc(f"check {QUICK}", write("bank.py", text))) == {"solvent": 6}
+    assert violations(mc("check --json", write("bank.py", text))) == {"solvent": 6}
+
+
+@pytest.mark.usefixtures("counting_library")
+def test_a_deadlock_that_other_paths_have_caused_is_not_reported(mc, write):
+    body = "self.n = int(runs.bump() == 0)\nawait self.loop.create_future()"
+    members = "@action\ndef serve(self) -> None:\n    require(self.n == 1 or runs.N < 0)"
+    spec = write("s.py", one_task(body, members, "import runs"))
+    done = mc("check --json", spec)
+    assert (done.code, violations(done)) == (20, {})
+
+
+@pytest.mark.usefixtures("counting_library")
+def test_a_cover_that_other_paths_have_reached_is_not_reported(mc, write):
+    members = "@cover\ndef late(self) -> bool:\n    return self.n == 1"
+    members += "\n@action\ndef other(self) -> None:\n    require(not self.n)\n    self.n = -1"
+    spec = write("s.py", one_task("self.n = int(runs.bump() > 0)", members, "import runs"))
+    assert "a trace for `late` was found, but did not recur" in mc("check", spec).flat
+
+
+def test_a_cover_that_was_not_reached_is_named(mc, write):
+    done = mc("check -p SAFE=true", write("bank.py", BANK + UNDECIDABLE))
+    assert "no path was found to `rich`" in done.flat
+
+
+@pytest.mark.usefixtures("counting_library")
+@pytest.mark.parametrize("top", ["", "LOOP = EventLoop()"])
+def test_a_changed_global_is_rejected_if_the_state_has_no_event_loop(top, mc, write):
+    text = f"""{HEAD}{top}
+import runs
+
+class S(Spec):
+    n: int = 0
+
+    @action
+    def step(self) -> None:
+        self.n = min(runs.bump(), 1)
+"""
+    done = mc("check", write("s.py", text))
+    assert (done.code, "MC402" in done.text, "suspended" in done.text) == (150, True, False)
+
+
+@pytest.mark.usefixtures("replay_in_process")
+def test_a_trace_can_be_replayed_after_an_edit_that_moves_lines(mc, write):
+    trace = write("trace.json", mc("check --json", write("bank.py", BANK)).out)
+    spec = write("bank.py", f"# A comment.\n{BANK}")
+    assert mc("replay", spec, trace).code == 0
+    repaired = mc("replay -p SAFE=true", spec, trace)
+    assert (repaired.code, "step 3" in repaired.flat) == (12, True)

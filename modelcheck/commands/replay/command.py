@@ -166,7 +166,7 @@ def _path_options() -> CompileOptions:
     from modelcheck.engines.python.tier.errors import PATHS_HINT, UnsupportedValue  # start-up time
 
     problem = "the states hold suspended code"
-    cause = UnsupportedValue("the trace", problem, PATHS_HINT)
+    cause = UnsupportedValue("the trace", problem, PATHS_HINT, has_suspended_code=True)
     return CompileOptions(path_cause=cause, copied_fields=None)
 
 

@@ -5,8 +5,8 @@ Its only `return` withdraws everything that would need an exhaustive search, so 
 are `violated` and inconclusive.
 
 The search is breadth first.  Random paths then test its keys: another path to the same state must
-have the same successors.  Each violation is replayed in a new interpreter, where no other path has
-changed a global, and the reported trace is the one that ran there.
+have the same successors.  Each violation and each cover's witness is replayed in a new interpreter,
+where no other path has changed a global, and the reported trace is the one that ran there.
 """
 
 from __future__ import annotations
@@ -16,12 +16,13 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path as FilePath
 from random import Random
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from modelcheck.engines.claim_hits import Hit, LocatedHit
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.paths.model import Path, PathModel, PathState
+from modelcheck.engines.python.tier.errors import is_about_suspended_code
 from modelcheck.engines.sequential_bfs import SequentialBFS
 from modelcheck.engines.settlement import conclude
 from modelcheck.host.overrun import enforced
@@ -32,7 +33,7 @@ from modelcheck.liveness.checker import inconclusive_liveness
 from modelcheck.runner import spec_loading
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result, withdraw
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Trace
-from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.quoting import quote_names
 
 if TYPE_CHECKING:
@@ -69,33 +70,48 @@ class _NotRepeatableError(Exception):
         self.hit = hit
 
 
-def search_paths(
-    spec: PreparedSpec, options: Options, observer: ProgressObserver | None, *, is_confirmed: bool
-) -> Result:
+def search_paths(spec: PreparedSpec, options: Options, observer: ProgressObserver | None) -> Result:
     """Return a result in which nothing holds, and that is not complete.
 
-    Unless `is_confirmed`, violations are replayed only in this process.
-    Raises: `SpecError` if a step does not end, or if a path is not repeatable.
+    Raises: `SpecError` if a step does not end, if a path is not repeatable, or if the rejection
+    that has led here stands.
     """
+    model = spec_loading.path_model(spec)
+    _require_reason_for_paths(model, cast("Diagnostic", spec.program.path_cause))
     if observer is not None:
         note = f"{spec.loaded.module.name} holds suspended code, so only violations can be found"
         observer(Progress(0, 0, 0, 0, 0.0, note))
     depth = options.limits.depth
     is_capped = depth is None or depth > MAX_PATH_LENGTH
     limits = replace(options.limits, depth=MAX_PATH_LENGTH if is_capped else depth)
-    deadline, model = Deadline.start(limits, observer), spec_loading.path_model(spec)
+    deadline = Deadline.start(limits, observer)
     # A violation counts only after its replay, so none is passed on earlier.
     own = replace(options, limits=limits, on_violation=None)
-    search = _PathSearch(model, own, deadline, spec if is_confirmed else None)
+    search = _PathSearch(model, own, deadline, spec)
     with model.activate():
         result = conclude(search.find_violations(), deadline)
     reason = Reason.MERGED if result.is_search_finished else result.stopped or Reason.MERGED
     notes = [result.note, _TOO_LONG if is_capped and reason is Reason.DEPTH else None]
     if unreadable := sorted(model.fingerprinter.unreadable):
         notes.append(f"states that hold a {quote_names(unreadable)} were never merged")
+    if reason is Reason.MERGED and (unreached := search.claims.unreached_covers()):
+        notes.append(f"no path was found to {quote_names(unreached)}")
     note = "; ".join(filter(None, notes)) or None
     result = replace(result, note=note, assumptions=check_assumptions(spec.program))
     return _with_unchecked_claims(withdraw(result, reason), model, options.properties)
+
+
+def _require_reason_for_paths(model: PathModel, cause: Diagnostic) -> None:
+    """Raise `cause` unless it is about suspended code, or the initial state has an event loop.
+
+    A module that only names a class of loops, or keeps its loop in a global, gains nothing here.
+    """
+    if is_about_suspended_code(cause):
+        return
+    with model.activate():
+        first = next(model.initial_transitions()).target
+        if isinstance(first, PathState) and not model.instance_at(first).display().has_event_loop():
+            raise SpecError(cause)
 
 
 def _with_unchecked_claims(
@@ -114,12 +130,13 @@ def _with_unchecked_claims(
 
 
 class _PathSearch(SequentialBFS):
-    """The BFS, followed by random paths.  With `spec`, a new interpreter replays violations."""
+    """The BFS, followed by random paths.  A new interpreter replays the hits."""
 
     def __init__(
-        self, model: PathModel, options: Options, deadline: Deadline, spec: PreparedSpec | None
+        self, model: PathModel, options: Options, deadline: Deadline, spec: PreparedSpec
     ) -> None:
-        super().__init__(model, model.claims(options.properties), options, deadline)
+        self.claims = model.claims(options.properties)
+        super().__init__(model, self.claims, options, deadline)
         self._paths, self._spec = model, spec
         self._targets: dict[PathState | None, list[PathState]] = {None: self._initial}
         self._note: str | None = None
@@ -184,16 +201,15 @@ class _PathSearch(SequentialBFS):
             hits += self._claims.check_state(target)
         for hit in hits:
             self._hits.add(hit, len(target.path) - 1, (INIT_ACTION, transition))
+            if hit.kind is ClaimKind.COVER:
+                self._claims.retire_cover(hit.name)
         return not (is_excluded or any(hit.kind.has_counterexamples for hit in hits))
 
     def replay_hit(self, located: LocatedHit[tuple[int, Transition | None]]) -> tuple[Trace, Hit]:
         """Return the trace of a hit.  Raises: `_NotRepeatableError`."""
         state_id, last = located.where
         hit, path = located.hit, self._states[state_id].path if last is None else last.target.path
-        if self._spec is None or hit.kind is ClaimKind.COVER:
-            replayed = _replay(self._paths, path, hit)
-        else:
-            replayed = _replay_in_new_interpreter(self._spec, path, hit)
+        replayed = _replay_in_new_interpreter(self._spec, path, hit)
         if replayed is None:
             raise _NotRepeatableError(hit)
         return replayed
@@ -211,8 +227,10 @@ def _replay(model: PathModel, path: Path, hit: Hit) -> tuple[Trace, Hit] | None:
         hits = [Hit("evaluation", ClaimKind.EVALUATION, (), error)]
     else:
         hits = [*claims.arrival_hits(None, state)]
-        if not hits and next(model.successors(state), None) is None:
-            hits = claims.check_deadlock(state)
+        if not hits:
+            hits = claims.check_deadlock(state)  # First, while the state has the trace's instance.
+            if model.can_move(state):
+                return None
     alike = (found for found in hits if (found.name, found.raiser) == (hit.name, hit.raiser))
     return next(((trace, found) for found in alike), None)
 

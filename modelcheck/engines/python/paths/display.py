@@ -59,7 +59,7 @@ class Display:
         self._fields = fields
         self._places = {id(instance): "self"}
         level = [(f"self.{name}", obj) for name, obj in fields.items()]
-        self._kept_alive = [level]
+        self._kept_alive = [*level]
         for _ in range(_MAX_DEPTH):
             deeper: list[tuple[str, PyObject]] = []
             for place, obj in level:
@@ -67,7 +67,11 @@ class Display:
                     self._places[id(obj)] = place
                     deeper += ((place + step, part) for step, part in _parts(obj).items())
             level = deeper
-            self._kept_alive.append(level)
+            self._kept_alive += level
+
+    def has_event_loop(self) -> bool:
+        """Return whether an event loop is among the objects that are shown."""
+        return any(is_a(obj, asyncio.AbstractEventLoop) for _, obj in self._kept_alive)
 
     def state(self) -> tuple[Value, ...]:
         """Return the value of each field."""
@@ -173,8 +177,10 @@ def _position(suspended: PyObject) -> tuple[Value, Value]:
     """
     frames = [*_frames(suspended)]
     own = [frame for frame in frames[1:] if not is_standard_namespace(frame.f_globals)]
-    texts = [_atom(_frame_text(frame)) for frame in (*frames[:2], *own)]
-    return texts[0] if texts else None, texts[-1] if len(texts) > 1 else None
+    texts = map(_atom, map(_frame_text, (*frames[:2], *own)))
+    outermost = next(texts, None)
+    *_, innermost = None, *texts
+    return outermost, innermost
 
 
 def _frame_text(frame: FrameType) -> str:

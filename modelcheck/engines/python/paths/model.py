@@ -17,7 +17,7 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cache, cached_property, partial
-from typing import Final, TypeAlias, TypeVar
+from typing import Final, TypeAlias, TypeVar, cast
 
 from modelcheck.engines.claim_hits import Hit, is_selected
 from modelcheck.engines.model import INIT_ACTION, Claims, Model, Signature, StepError, Transition
@@ -76,7 +76,7 @@ class PathModel(Model):
     def __init__(self, program: Program, description: SpecDescription) -> None:
         self.module, self.description = program.module, description
         self._blueprint = Blueprint(description, self.module.field_names())
-        self._guards = cache(program.guards or _no_guards)
+        self._guards = cache(cast("Callable[[str], ActionGuards]", program.guards))
         self._locator = choices.Locator(description.sources, description.init.span.path)
         self._output = choices.OutputLimiter()
         self._last: tuple[Path, Run] | None = None
@@ -214,21 +214,17 @@ class PathModel(Model):
             run.labels = None
             if outcome is None:
                 break
-            action = None if move.action == INIT_ACTION else self.signature.actions[move.action]
-            names = action.parameters if action else ()
-            error = outcome if isinstance(outcome, StepError) else None
-            has_state = error is None or error.state is not None
-            steps.append(
-                Step(
-                    None if action is None else action.name,
-                    tuple(zip(names, labels, strict=False)),
-                    tuple(labels[len(names) :]),
-                    run.display().state() if has_state else None,
-                    None if error is None else error.message,
-                )
-            )
-            if error is not None:
+            name, parameters = None, ()
+            if move.action != INIT_ACTION:
+                action = self.signature.actions[move.action]
+                name, parameters = action.name, action.parameters
+            arguments = tuple(zip(parameters, labels, strict=False))
+            step = partial(Step, name, arguments, tuple(labels[len(parameters) :]))
+            if isinstance(outcome, StepError):
+                state = None if outcome.state is None else run.display().state()
+                steps.append(step(state, outcome.message))
                 break
+            steps.append(step(run.display().state(), None))
         self._last = path, run
         return Trace(tuple(steps))
 
@@ -252,6 +248,18 @@ class PathModel(Model):
             for transition in self._outcomes(state.path, move):
                 has_ordinary_step |= actions[move.action].is_ordinary
                 yield transition
+
+    def can_move(self, state: PathState) -> bool:
+        """Return whether a move is enabled, on the state's own instance or on a new one.
+
+        A new instance alone would not do: it finds the globals as the first has left them, such as
+        a library's lock that is still held, and so may be stuck where the first is not.
+        """
+        run, moves = self.instance_at(state), self._moves(state)
+        if any(map(partial(self._take, run), moves)):
+            return True
+        self._last = None  # A disabled move is not undone.
+        return next(self.successors(state), None) is not None
 
     def _outcomes(self, path: Path, move: Move) -> Iterator[Transition]:
         """Yield the transition of each sequence of choices, in lexicographic order."""
@@ -321,10 +329,6 @@ class PathModel(Model):
         return PathClaims(self, names)
 
 
-def _no_guards(_action: str) -> ActionGuards:
-    return ActionGuards()
-
-
 def _sort_key(obj: PyObject, depth: int = _SORT_KEY_DEPTH) -> Place:
     """Return the key of an object in the canonical order, from its first few levels."""
     return sort_key(obj, partial(_sort_key, depth=depth - 1)) if depth >= 0 else (9, "")
@@ -346,6 +350,10 @@ class PathClaims(Claims):
         self.checked_names = frozenset(claim.name for claim in self._checked)
         self._finals = model.module.claims_of_kind(ClaimKind.FINAL)
         self._constraints = model.module.claims_of_kind(ClaimKind.CONSTRAINT)
+
+    def unreached_covers(self) -> list[str]:
+        """Return the names of the covers that have not been retired."""
+        return [claim.name for claim in self._checked if claim.kind is ClaimKind.COVER]
 
     def retire_cover(self, cover: str, /) -> None:
         self._checked = [claim for claim in self._checked if claim.name != cover]

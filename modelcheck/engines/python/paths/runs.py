@@ -103,7 +103,7 @@ class Run:
 
     def owner(self, method: MethodDescription) -> PyObject:
         """Return the spec or the component that has `method`."""
-        return component_at(self.instance, method.path) if method.path else self.instance
+        return component_at(self.instance, method.path)
 
     # Steps
 

@@ -231,7 +231,12 @@ def paths_may_help(error: SpecError) -> bool:
     cause = error.diagnostics[0]
     if isinstance(error, EventLoopRejection):
         return isinstance(cause, UnsupportedValue | GlobalMutation)
-    return isinstance(cause, UnsupportedValue) and cause.has_suspended_code
+    return is_about_suspended_code(cause)
+
+
+def is_about_suspended_code(rejection: Diagnostic) -> bool:
+    """Return whether a state was rejected that holds a coroutine, a task or the like."""
+    return isinstance(rejection, UnsupportedValue) and rejection.has_suspended_code
 
 
 class Unfreezable(BaseException):
