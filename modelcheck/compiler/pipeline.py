@@ -110,6 +110,13 @@ def try_lower(
     compiling.  That changes no spec that compiles with them, and rejects none.
     Raises: `ConfigError` if there is no such class.
     """
+    if options.repeats_attempt:
+        successful = replace(options, repeats_attempt=False)
+        options = successful.for_reload()
+        if successful != options:  # Otherwise it is the first attempt in any case.
+            repeated = attempt(file, name, successful).result
+            if isinstance(repeated, Compiled):
+                return repeated
     attempts: list[Attempt] = []
     pending: CompileOptions | None = options.for_first_attempt()
     while pending is not None:
