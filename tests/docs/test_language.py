@@ -28,11 +28,14 @@ from support.documents.doc_examples import (
     console_sessions,
     example_files,
 )
+from support.fixtures import ABANDONS_TASKS
 
 from modelcheck import lang
 from modelcheck.cli.main import run
 from modelcheck.cli.subcommands import explore
 from modelcheck.commands.mutate import command as mutate
+
+pytestmark = ABANDONS_TASKS
 
 
 def command_output(command: str) -> str:
