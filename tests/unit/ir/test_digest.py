@@ -29,6 +29,7 @@ KINDS = [cls for cls in CLASSES if is_dataclass(cls)]
 RELEASED_NAMES = Path(__file__).parents[2] / "golden" / "released" / "digest_names.txt"
 NON_SEMANTIC_FIELDS = {
     "span",
+    "inlined_at",  # a part of the span
     "doc",
     "path",
     "given_in",
