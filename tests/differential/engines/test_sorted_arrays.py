@@ -137,3 +137,35 @@ def test_merges_keep_the_right_entries_for_runs_of_every_length(tmp_path: Path) 
     result = explore_native(program, Options(), 1, [OptLevel.NONE])
     # 16 left sets, and 1 + 12 + 66 + 220 right ones
     assert (result.statistics.distinct, result.violated, result.slowdowns) == (16 * 299, {}, ())
+
+
+LONG_LISTS: Final = """
+from modelcheck.lang import *
+
+class LongLists(Spec):
+    n: int = 0
+
+    @action
+    def toggle(self):
+        self.n = 1 - self.n
+
+    @invariant
+    def flat(self) -> bool:
+        items = [i for i in range(40_000 + self.n)]
+        return len(items) == 40_000 + self.n and all(items[i] == i for i in range(len(items)))
+
+    @invariant
+    def nested(self) -> bool:  # Each row is allocated after the outer array, which has to move.
+        rows = [[i * 99 + j for j in range(i + self.n)] for i in range(40 + self.n)]
+        return len(rows) == 40 + self.n and all(
+            len(rows[i]) == i + self.n and all(rows[i][j] == i * 99 + j for j in range(i + self.n))
+            for i in range(len(rows))
+        )
+"""
+
+
+def test_a_comprehension_may_fill_most_of_the_arena(tmp_path: Path) -> None:
+    (tmp_path / "lists.py").write_text(LONG_LISTS, encoding="utf-8")
+    program = load_program(tmp_path / "lists.py", "LongLists")
+    result = explore_native(program, Options(), 1, [OptLevel.NONE, OptLevel.FULL])
+    assert (result.statistics.distinct, result.violated, result.slowdowns) == (2, {}, ())

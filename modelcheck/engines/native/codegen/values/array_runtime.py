@@ -109,7 +109,7 @@ def outlined_function(
 def _define(module: LLVMObject, routine: Callable[..., None], arity: int) -> LLVMObject:
     name = f"array.{routine.__name__}"
     if name not in module.functions:
-        is_inlined = routine in {allocate, copy, clear}
+        is_inlined = routine in {allocate, copy, clear, append}
         define_function(module, name, (0,) * arity, routine, is_inlined=is_inlined)
     return module.functions[name]
 
@@ -179,8 +179,40 @@ def splice(
     code.ret(result)
 
 
+def append(code: FunctionBuilder, arena: U64, vector: U64, stride: U64) -> None:
+    """Add an uninitialised entry to `vector`, the words (length, array, capacity); return it.
+
+    The arena's last array grows in place, so a typical comprehension copies nothing.
+    """
+    header = _words(vector)
+    length = header[0]
+    with code.when(length.equals(header[2])):
+        free = _at(arena, _words(arena)[0] + 1)
+        array = code.select(length.equals(0), free, header[1])
+        with code.when(_at(array, length, stride).differs(free)):
+            code.ret(_call(code, append_by_moving, arena, vector, stride))
+        with code.when(_call(code, allocate, arena, stride).equals(0)):
+            code.ret(0)
+        header[1], header[2] = array, length + 1
+    header[0] = length + 1
+    code.ret(_at(header[1], length, stride))
+
+
+def append_by_moving(code: FunctionBuilder, arena: U64, vector: U64, stride: U64) -> None:
+    """Like `append`, but move the entries to an array that is over twice as large."""
+    header = _words(vector)
+    length = header[0]
+    capacity = length * 2 + 2
+    larger = _call(code, allocate, arena, capacity * stride)
+    with code.when(larger.equals(0)):
+        code.ret(0)
+    _call(code, copy, larger, header[1], length * stride)
+    header[0], header[1], header[2] = length + 1, larger, capacity
+    code.ret(_at(larger, length, stride))
+
+
 def insert(code: FunctionBuilder, arena: U64, vector: U64, stride: U64, found: U64) -> None:
-    """Make room for an entry in `vector`, the words (length, array, capacity); return its address.
+    """Make room for an entry in `vector` (see `append`), and return its address.
 
     `found` is twice the entry's index, plus 1 if it replaces the entry there.
     """
@@ -188,17 +220,11 @@ def insert(code: FunctionBuilder, arena: U64, vector: U64, stride: U64, found: U
     length = header[0]
     with code.when((found & 1).differs(0)):
         code.ret(_at(header[1], index, stride))
-    with code.when(length.equals(header[2])):
-        header[2] = length * 2 + 4
-        larger = _call(code, allocate, arena, header[2] * stride)
-        with code.when(larger.equals(0)):
-            code.ret(0)
-        _call(code, copy, larger, header[1], length * stride)
-        header[1] = larger
+    with code.when(_call(code, append, arena, vector, stride).equals(0)):
+        code.ret(0)
     slot = _at(header[1], index, stride)
     with code.when(index < length):
         _call(code, copy, _at(slot, stride), slot, (length - index) * stride)
-    header[0] = length + 1
     code.ret(slot)
 
 
@@ -235,9 +261,9 @@ def merge(
     entry, and takes linear time if the lengths are alike.
     """
     start, length = code.variable(0), code.variable(0)
-    mean_run = left_length // (right_length + 1)
+    mean_run = left_length >> right_length.bit_length()  # roughly, since a division is slow
 
-    def append(kind: U64 | int, source: U64, count: U64) -> None:
+    def output(kind: U64 | int, source: U64, count: U64) -> None:
         with code.when((keep >> kind & 1).differs(0) & count.differs(0)):
             _call(code, copy, _at(out, length.get(), stride), source, count * stride)
             length.set(length.get() + count)
@@ -255,10 +281,10 @@ def merge(
             low.set(code.select(result.equals(LESS), probe + 1, low.get()))
             high.set(code.select(result.equals(LESS), high.get(), probe))
             kind.set(code.select(result.equals(EQUAL), EQUAL, kind.get()))
-        append(LESS, _at(left, first, stride), low.get() - first)
-        append(kind.get(), entry, code.u64(1))
+        output(LESS, _at(left, first, stride), low.get() - first)
+        output(kind.get(), entry, code.u64(1))
         start.set(low.get() + kind.get().equals(EQUAL).as_u64())
-    append(LESS, _at(left, start.get(), stride), left_length - start.get())
+    output(LESS, _at(left, start.get(), stride), left_length - start.get())
     code.ret(length.get())
 
 

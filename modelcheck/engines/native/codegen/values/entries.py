@@ -275,13 +275,18 @@ def merge_entries(
 ) -> TypedValue:
     """Emit the merge of two boxed sets or maps of the same type."""
     builder, stride = emitter.builder, emitter.constant(cells.entry_stride(left.type))
-    words = builder.mul(builder.add(left.parts[0], right.parts[0]), stride)
-    array = array_runtime.call_allocating(emitter, array_runtime.allocate, words)
-    order = key_comparator(emitter, left.type)
-    length = array_runtime.call_routine(
-        emitter, array_runtime.merge, *left.parts, *right.parts, stride, order, int(keep), array
-    )
-    return TypedValue(left.type, (length, array))
+    result = ssa_values.new_variable(emitter, left)
+    keeps_left = array_runtime.Keep.LEFT_ONLY in keep
+    # A handler often sends nothing.  The result then shares its array, so it is not encoded again.
+    with emitter.if_then(emitter.differs(right.parts[0], 0) if keeps_left else emitter.true()):
+        words = builder.mul(builder.add(left.parts[0], right.parts[0]), stride)
+        array = array_runtime.call_allocating(emitter, array_runtime.allocate, words)
+        order = key_comparator(emitter, left.type)
+        length = array_runtime.call_routine(
+            emitter, array_runtime.merge, *left.parts, *right.parts, stride, order, int(keep), array
+        )
+        result.store(emitter, TypedValue(left.type, (length, array)))
+    return result.load(emitter)
 
 
 def sort_entries(emitter: FunctionEmitter, collection: TypedValue) -> None:
@@ -329,12 +334,12 @@ class CollectionBuilder:
                 emitter.builder.icmp_unsigned("<", self.value().parts[0], limit)
             )
         with emitter.if_then(_check_count(emitter, type_, item)):
-            current, vector = self.value(), self._variable.only
+            vector, stride = self._variable.only, cells.entry_stride(type_)
             if self._appends:
-                found = emitter.builder.shl(current.parts[0], emitter.constant(1))
+                slot = array_runtime.call_allocating(emitter, array_runtime.append, vector, stride)
             else:
-                found = search_entries(emitter, current, key, to_insert=True)
-            slot = array_runtime.call_allocating(
-                emitter, array_runtime.insert, vector, cells.entry_stride(type_), found
-            )
+                found = search_entries(emitter, self.value(), key, to_insert=True)
+                slot = array_runtime.call_allocating(
+                    emitter, array_runtime.insert, vector, stride, found
+                )
             cells.store_cell(emitter, _entry(type_, key, item), slot)

@@ -128,11 +128,13 @@ class PackedAccess:
                 )
             return
         word, shift = self._word_and_shift(address)
-        self._or_into_word(address.base, word, builder.shl(value, shift))
+        # The rest often goes to the same word.  Loading that first avoids a wait for the store.
+        first = builder.or_(self.load_word(address.base, word), builder.shl(value, shift))
         if width > 1:
             back = builder.sub(number(WORD_BITS - 1), shift)
             rest = builder.lshr(builder.lshr(value, number(1)), back)
             self._or_into_word(address.base, self._next_word(word, shift, width), rest)
+        self.store_word(address.base, word, first)
 
     def _next_word(self, word: Value, shift: Value, width: int) -> Value:
         """Emit the index of the word for the bits that cross a word boundary, if there are any."""
