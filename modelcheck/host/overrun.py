@@ -110,6 +110,16 @@ def exempt() -> Generator[None]:
 
 
 @contextmanager
+def uncounted() -> Generator[None]:
+    """Add the time that the block takes to the deadline of the enclosing `enforced` block."""
+    start = time.monotonic()
+    yield
+    if (supervision := SUPERVISION.get()) is not None:
+        expires_at = supervision.allowance.expires_at + time.monotonic() - start
+        supervision.announce(replace(supervision.allowance, expires_at=expires_at))
+
+
+@contextmanager
 def cooperating(seconds: float) -> Generator[None]:
     """Mark a block that ends by itself within `seconds`.
 

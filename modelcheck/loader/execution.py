@@ -59,6 +59,9 @@ from modelcheck.source.span import NO_SPAN, HasLocation, SourceFile, Span, char_
 _UNINTERRUPTIBLE_HINT: Final = (
     "it cannot be interrupted, so its process exits here: remove the blocking call"
 )
+_SLOW_IMPORT_HINT: Final = (
+    "import a smaller part of this package, or move its slow module-level code into a function"
+)
 
 _MAX_MESSAGE_LENGTH = 200
 """For each value of the parameter, the constant of `HISTORY_MODULE` that it makes true."""
@@ -281,7 +284,7 @@ class ModuleRunner:
 
     def _report_stuck_import_and_exit(self, frame: FrameType | None, limit_s: float) -> None:
         """Report an import that cannot be interrupted, and exit the process."""
-        span = _top_level_span(traceback.extract_stack(frame), self._read_local_source)
+        _, span = _top_level_statement(traceback.extract_stack(frame), self._read_local_source)
         diagnostic = ImportTimeout(f"{limit_s:g}", _UNINTERRUPTIBLE_HINT, span=span)
         print(render_diagnostics((diagnostic,), {self.source.path: self.source}), file=sys.stderr)  # noqa: T201
         flush_and_exit(ExitCode.REJECTED)
@@ -329,7 +332,10 @@ def diagnose_exception(
                 for x in error.diagnostics
             ]
         case import_hooks.ModuleTimeout():
-            return [ImportTimeout(f"{limit_s:g}", span=_top_level_span(frames, find_source))]
+            statement, span = _top_level_statement(frames, find_source)
+            if isinstance(statement, ast.Import | ast.ImportFrom):
+                return [ImportTimeout(f"{limit_s:g}", _SLOW_IMPORT_HINT, span=span)]
+            return [ImportTimeout(f"{limit_s:g}", span=span)]
         case import_hooks.ReimportError():
             return [ReimportFailed(error.module, _describe_exception(error.error), span=span)]
         case SizeError(args=(str() as name, size)):
@@ -360,16 +366,18 @@ def diagnose_exception(
             return [FailedExecution(f"raises {_describe_exception(error)}", span=span)]
 
 
-def _top_level_span(frames: Iterable[FrameSummary], find_source: SourceLookup) -> Span:
-    """Return the span of the top-level statement that `frames` are executing."""
+def _top_level_statement(
+    frames: Iterable[FrameSummary], find_source: SourceLookup
+) -> tuple[ast.stmt | None, Span]:
+    """Return the top-level statement that `frames` are executing, and its span."""
     for frame in frames:
         source = find_source(frame.filename)
         if source is None or frame.lineno is None:
             continue
         for statement in parser.parse(source).body:
             if frame.lineno <= (statement.end_lineno or statement.lineno):
-                return source.span(statement)
-    return NO_SPAN
+                return statement, source.span(statement)
+    return None, NO_SPAN
 
 
 def _innermost_user_location(

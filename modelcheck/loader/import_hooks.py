@@ -14,6 +14,7 @@ import marshal
 import os
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import (
@@ -29,13 +30,14 @@ from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import decode_source
 from pathlib import Path
+from traceback import walk_stack
 from types import CodeType, ModuleType
 from typing import Final, TypeAlias, cast
 
 from modelcheck.host.build_id import build_id, store_for_build
 from modelcheck.host.cache import cache_key, default_cache
 from modelcheck.host.installation import PACKAGE_FOLDER
-from modelcheck.host.overrun import enforced
+from modelcheck.host.overrun import enforced, uncounted
 from modelcheck.host.watchdog import GiveUpCallback, run_with_watchdog
 from modelcheck.lang.import_scope import IMPORT_SCOPE
 from modelcheck.loader import user_modules
@@ -45,7 +47,11 @@ from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.inner_imports import has_inner_import, scope_inner_imports
 from modelcheck.loader.syntax.parameters import LiteralValue, substitute_matching
-from modelcheck.loader.syntax.parsed_module import cached_by_source, with_processes_expanded
+from modelcheck.loader.syntax.parsed_module import (
+    cached_by_source,
+    is_plain_python,
+    with_processes_expanded,
+)
 from modelcheck.source.span import SourceFile
 
 ParameterOverrides: TypeAlias = Mapping[str, Mapping[str, LiteralValue]]
@@ -64,6 +70,8 @@ _BLOCKED_FACTOR: Final = 6
 """A module that blocks, and so uses no processor time, ends after this many times its limit."""
 _MAX_TICK_S: Final = 1.0
 """A longer time between two polls means that the process was suspended."""
+_MIN_STORED_LENGTH: Final = 2_000
+"""A shorter source is compiled in a few milliseconds, so its code is not cached on disk."""
 
 
 @contextmanager
@@ -196,19 +204,37 @@ def _bounded(limit_s: float) -> AbstractContextManager[None]:
 
 
 def _deadline_check(limit_s: float) -> Callable[[], type[ModuleTimeout] | None]:
-    """Return a check of the processor time used, so that a busy machine rejects no spec."""
+    """Return a check of the processor time used, so that a busy machine rejects no spec.
+
+    An interval that ends while a module is being compiled does not count.  For a library beside the
+    spec, our rewrites take ten times as long as its own code.
+    """
+    importer = threading.get_ident()
     start, processor_start = time.monotonic(), time.process_time()
-    polled_at, waited_s = start, 0.0
+    polled_at, processor_at, waited_s = start, processor_start, 0.0
 
     def check() -> type[ModuleTimeout] | None:
-        nonlocal polled_at, waited_s
-        now = time.monotonic()
-        polled_at, waited_s = now, waited_s + min(now - polled_at, _MAX_TICK_S)
+        nonlocal start, processor_start, polled_at, processor_at, waited_s
+        now, processor_now = time.monotonic(), time.process_time()
+        if _is_compiling(importer):
+            start += now - polled_at
+            processor_start += processor_now - processor_at
+        else:
+            waited_s += min(now - polled_at, _MAX_TICK_S)
+        polled_at, processor_at = now, processor_now
         # A library's threads can use more processor time than has elapsed.
-        used_s = min(now - start, time.process_time() - processor_start)
+        used_s = min(now - start, processor_now - processor_start)
         return ModuleTimeout if max(used_s, waited_s / _BLOCKED_FACTOR) >= limit_s else None
 
     return check
+
+
+def _is_compiling(thread: int) -> bool:
+    """Return whether a thread is getting the code of a module, and so runs none of the user's."""
+    loaders = (SourceFileLoader, _UserModuleLoader, _RewritingLoader)
+    getters = {loader.get_code.__code__ for loader in loaders}
+    frames = walk_stack(sys._current_frames()[thread])  # noqa: SLF001  # no public API
+    return any(frame.f_code in getters for frame, _ in frames)
 
 
 def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
@@ -436,9 +462,10 @@ class _RewritingLoader(_UserModuleLoader):
         filename = self.get_filename(fullname)
         source = SourceFile(filename, decode_source(self.get_data(filename)))
         rewrite, expands = self._instrumentation.rewrite, self._instrumentation.expands
-        if self._values:
-            return _compile_with_overrides(source, self._values, rewrite, expands=expands)
-        return _compile_with_defaults(source, rewrite, expands=expands)
+        with uncounted():
+            if self._values:
+                return _compile_with_overrides(source, self._values, rewrite, expands=expands)
+            return _compile_with_defaults(source, rewrite, expands=expands)
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the globals that the rewritten code needs."""
@@ -473,11 +500,14 @@ def precompile_components(rewrite: _Rewrite) -> None:
 
 @cached_by_source
 def _compile_with_defaults(source: SourceFile, rewrite: _Rewrite, *, expands: bool) -> CodeType:
-    """Compile a module without overrides; the code of a bundled one is cached on disk."""
+    """Compile a module without overrides; cache the code of a component or a library on disk."""
     name = f"{rewrite.__module__}.{getattr(rewrite, '__qualname__', '<object>')}"
     # The build and a name identify one of our top-level functions, but not a closure.
     is_identified = name.startswith("modelcheck.") and "<" not in name
-    if not (is_identified and user_modules.is_component_file(Path(source.path))):
+    is_stored = user_modules.is_component_file(Path(source.path)) or (
+        len(source.text) >= _MIN_STORED_LENGTH and is_plain_python(source)
+    )
+    if not (is_identified and is_stored):
         return _compile_with_overrides(source, {}, rewrite, expands=expands)
     cache, key = (
         default_cache(),

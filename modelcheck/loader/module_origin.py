@@ -64,6 +64,8 @@ def _site_folders() -> tuple[str, str]:
 
 def imports_checker(source: SourceFile) -> bool:
     """Return whether a file imports any part of `modelcheck`."""
+    if not source.mentions("modelcheck"):
+        return False  # without parsing
     names = [str(node.module) for node in source.find(ast.ImportFrom)]
     names += [alias.name for alias in source.find(ast.alias)]
     return any(name.partition(".")[0] == "modelcheck" for name in names)

@@ -45,7 +45,9 @@ def late_modules(modules: Sequence[UserModule]) -> list[UserModule]:
         pending.append(parent)
         stem = Path(roots[package], *name.split("."))
         for file, base in (stem / "__init__.py", name), (Path(f"{stem}.py"), parent):
-            # There may be no such file.  One that cannot be parsed cannot be imported either.
+            if not os.path.isfile(file):  # noqa: PTH113  # `Path.is_file` may raise
+                continue
+            # A file that cannot be parsed cannot be imported either.
             with suppress(ConfigError, SpecError):
                 namespace = {"__name__": name, "__file__": str(file), "__package__": base}
                 source = read_source(file, os.path.relpath(file))

@@ -24,11 +24,13 @@ import ast
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from keyword import kwlist
 from typing import Any, Final
 
 from modelcheck.ir.processes import BUNDLED_COMPONENTS
 from modelcheck.loader.errors import checks, expressions, typing
+from modelcheck.loader.syntax.traversal import CACHED_MODULES
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 from modelcheck.source.span import SourceFile, Span, text_at
 
@@ -176,6 +178,7 @@ def _is_record(literal: ast.Dict) -> bool:
     return any(isinstance(key, ast.Constant) and isinstance(key.value, str) for key in literal.keys)
 
 
+@lru_cache(maxsize=3 * CACHED_MODULES)
 def _identifiers(source: SourceFile) -> set[str]:
     """Return the names in a file; none for a bundled component, which the user did not write."""
     if source.path.startswith(BUNDLED_COMPONENTS):

@@ -92,7 +92,8 @@ def cached_by_source(
 
     @wraps(function)
     def call(source: SourceFile, /, *arguments: _P.args, **keywords: _P.kwargs) -> _R:
-        return (function if reads_user_modules(source) else cached)(source, *arguments, **keywords)
+        chosen = function if _depends_on_other_files(source) else cached
+        return chosen(source, *arguments, **keywords)
 
     return call
 
@@ -149,12 +150,32 @@ def _tree_or_empty(source: SourceFile) -> ast.Module:
 
 def with_processes_expanded(tree: ast.Module, source: SourceFile) -> ast.Module:
     """Expand the processes of `tree` in place; the pass is imported only if it may find any."""
-    if not (_may_define_process(source) or reads_user_modules(source)):
+    if not (_may_define_process(source) or _depends_on_other_files(source)):
         return tree
     from modelcheck.loader.syntax.processes.expansion import expand_processes
 
     with reporting_deep_nesting(source):
         return expand_processes(tree, source)
+
+
+def _depends_on_other_files(source: SourceFile) -> bool:
+    return reads_user_modules(source) and not is_plain_python(source)
+
+
+def is_plain_python(source: SourceFile) -> bool:
+    """Return whether a module, like a library's, names no part of the checker and has no process.
+
+    Expanding it then changes nothing.  The result is not cached, since a base class in another file
+    may gain a process.
+    """
+    if source.mentions("modelcheck") or _may_define_process(source):
+        return False
+    if not reads_user_modules(source):
+        return True
+    from modelcheck.loader.syntax.processes.program import has_processes
+
+    with reporting_deep_nesting(source):
+        return not has_processes(source)
 
 
 @lru_cache(maxsize=3 * CACHED_MODULES)

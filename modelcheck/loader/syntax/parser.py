@@ -8,12 +8,14 @@ import tokenize
 import warnings
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 from types import CodeType
 
 from modelcheck.loader.errors.loading import InvalidSyntax, UnreadableFile
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.inner_imports import scope_inner_imports
+from modelcheck.loader.syntax.traversal import CACHED_MODULES
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean, shell_quote
 from modelcheck.source.span import SourceFile, Span, char_column, file_span, is_generated
@@ -31,10 +33,16 @@ def read_source(path: Path, display_path: str) -> SourceFile:
     try:
         lines = io.BytesIO(data.replace(b"\0", b" "))  # `parse` reports null characters
         encoding, _ = tokenize.detect_encoding(lines.readline)
-        return SourceFile(display_path, data.decode(encoding), str(path.absolute()))
+        return _shared_source(display_path, data.decode(encoding), str(path.absolute()))
     except (SyntaxError, LookupError, UnicodeError) as error:
         reason, span = _describe_decode_error(error, data), file_span(display_path)
         raise SpecError(InvalidSyntax(reason, "save the file as UTF-8 text", span=span)) from None
+
+
+@lru_cache(maxsize=3 * CACHED_MODULES)
+def _shared_source(path: str, text: str, location: str) -> SourceFile:
+    """Return one object for each content of a file, so that its `nodes` are parsed only once."""
+    return SourceFile(path, text, location)
 
 
 def parse(source: SourceFile) -> ast.Module:

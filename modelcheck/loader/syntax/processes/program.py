@@ -31,7 +31,7 @@ import os
 import sys
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from types import new_class
 from typing import NamedTuple, TypeAlias, TypeVar
@@ -44,9 +44,11 @@ from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.processes.generators import CAPTURES, Class, free_names
 from modelcheck.loader.syntax.processes.templates import SourceModule, clone, substitute
 from modelcheck.loader.syntax.traversal import (
+    CACHED_MODULES,
     all_names,
     bound_names,
     child_nodes,
+    module_classes,
     of_type,
     walk,
     without_subscript,
@@ -58,6 +60,7 @@ from modelcheck.loader.user_modules import (
     is_user_module,
 )
 from modelcheck.source.diagnostic import ModelcheckError
+from modelcheck.source.span import SourceFile
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -97,9 +100,11 @@ class Program:
                 shown = str(Path(self.current.source.path).parent / relative)
             self._parsed[path] = None
             with suppress(ModelcheckError):  # executing the file reports it
-                source = read_source(path, shown)
-                self._parsed[path] = SourceModule(parse(source), source)
+                self._parsed[path] = self._load(read_source(path, shown))
         return None if path is None else self._parsed[path]
+
+    def _load(self, source: SourceFile) -> SourceModule:
+        return SourceModule(parse(source), source)
 
     @cached_property
     def modules(self) -> list[SourceModule]:
@@ -310,6 +315,37 @@ class Program:
             vars(references[name])["origin"] = vars(name).get("origin")
         substitute(root, references)
         return root.body[0]  # pyrefly: ignore[bad-return]  # a name may have become an attribute
+
+
+def has_processes(source: SourceFile) -> bool:
+    """Return whether a class of a module defines or inherits a process.  Raises: as `parse`."""
+    module = _shared_module(source.location or source.path, source.text)
+    program = _ReadOnlyProgram(module)
+    return any(program.class_of(node, module).processes for node in module_classes(module.tree))
+
+
+class _ReadOnlyProgram(Program):
+    """It generates no code, so it can share its modules with other such programs.
+
+    Otherwise each module of a library would parse most of the others again.
+    """
+
+    def _load(self, source: SourceFile) -> SourceModule:
+        return _shared_module(source.location, source.text)
+
+    def rebound(self, module: SourceModule) -> dict[str, int]:
+        return _shared_bindings(module)
+
+
+@lru_cache(maxsize=3 * CACHED_MODULES)
+def _shared_module(path: str, text: str) -> SourceModule:
+    source = SourceFile(path, text)
+    return SourceModule(parse(source), source)
+
+
+@lru_cache(maxsize=3 * CACHED_MODULES)
+def _shared_bindings(module: SourceModule) -> dict[str, int]:
+    return dict(sorted(_opaque_bindings(module.tree)))
 
 
 def _opaque_bindings(tree: ast.Module) -> Iterator[tuple[str, int]]:
