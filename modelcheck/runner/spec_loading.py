@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+import warnings
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, replace
@@ -386,11 +387,15 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
 
     if options.path_cause is not None:
         raise error
+    if isinstance(error, tier_errors.EventLoopRejection):
+        # The rejected step has abandoned its tasks, and they may be collected at any later time.
+        warnings.filterwarnings("ignore", "coroutine .* was never awaited", RuntimeWarning)
     cause, copied = error.diagnostics[0], options.copied_fields or frozenset[str]()
     if isinstance(cause, tier_errors.GlobalMutation) and not cause.sharing_fields <= copied:
         # Only the sharing may have needed graphs.
         return replace(options, copied_fields=copied | cause.sharing_fields, graph_cause=None)
-    if options.graph_cause is None and tier_errors.graph_may_help(cause):
+    may_try_graphs = options.graph_cause is None and not tier_errors.needs_paths(error)
+    if may_try_graphs and tier_errors.graph_may_help(cause):
         return replace(options, graph_cause=cause)
     if tier_errors.paths_may_help(error):
         return replace(options, path_cause=cause, copied_fields=None)

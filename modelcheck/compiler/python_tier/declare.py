@@ -29,7 +29,11 @@ from modelcheck.compiler.python_tier.input_sources import may_reach_source
 from modelcheck.compiler.python_tier.installed_sources import installed_modules
 from modelcheck.compiler.python_tier.instrumentation import instrument, instrumentation
 from modelcheck.compiler.python_tier.members import MemberCollector
-from modelcheck.compiler.python_tier.observations import KNOWN_PACKAGES, find_observations
+from modelcheck.compiler.python_tier.observations import (
+    KNOWN_PACKAGES,
+    assume_observations,
+    find_observations,
+)
 from modelcheck.compiler.python_tier.type_hints import (
     HintAnalyser,
     is_compound,
@@ -102,6 +106,8 @@ def declare(
         executed=executed,
     )
     observe = partial(find_observations, installed=installed, reads_late_imports=reads_late_imports)
+    if options.path_cause is not None:
+        observe = partial(assume_observations, installed=installed)
     return _Declarer(file, name, options, caches, observe, reasons).declare(loaded)
 
 

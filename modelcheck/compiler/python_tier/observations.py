@@ -186,6 +186,31 @@ def find_observations(
     )
 
 
+def assume_observations(
+    local: Sequence[UserModule],
+    external: Sequence[UserModule],
+    installed: Sequence[UserModule],
+    root: ObjectDescription,
+) -> Observations:
+    """Assume that the spec observes everything.  That costs nothing if no state is stored."""
+    modules = (*local, *external)
+    return Observations(
+        {},
+        is_reflective=True,
+        slow_modes={},
+        compares_identities=True,
+        may_presume_values=False,
+        inspecting_classes=frozenset({""}),
+        writes_frozen_objects=True,
+        bypasses_attribute_lookup=True,
+        reads_decimal_flags=True,
+        has_default_dicts=True,
+        lookup_tables=frozenset(),
+        exception_links=frozenset(EXCEPTION_LINKS),
+        library_counters=_library_counters((*modules, *late_modules(modules)), installed, root),
+    )
+
+
 def _analyse_orders(
     local: Sequence[UserModule], trees: Sequence[ast.Module], all_nodes: Sequence[ast.AST]
 ) -> _OrderAnalysis:

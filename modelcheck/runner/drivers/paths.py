@@ -250,9 +250,9 @@ def _load_and_replay(
     path: Path,
     hit: Hit,
 ) -> tuple[Trace, Hit] | None:
-    with enforced(_REPLAY_LIMIT_S):
-        file, (spec_class,) = spec_loading.load_target(target, parameters)
-        spec = spec_loading.prepare_spec(target, parameters, file, spec_class, options)
-        model = spec_loading.path_model(spec)
-        with model.activate():
-            return _replay(model, path, hit)
+    # The search has loaded the same file, so this ends, however large its libraries are.
+    file, (spec_class,) = spec_loading.load_target(target, parameters)
+    spec = spec_loading.prepare_spec(target, parameters, file, spec_class, options)
+    model = spec_loading.path_model(spec)
+    with enforced(_REPLAY_LIMIT_S), model.activate():
+        return _replay(model, path, hit)

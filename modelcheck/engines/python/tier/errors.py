@@ -11,6 +11,8 @@ freezes the fields one by one with `freeze_or_refuse`, which names the place and
 
 from __future__ import annotations
 
+import gc
+import sys
 from collections.abc import Iterator, MappingView
 from typing import Final
 
@@ -18,6 +20,7 @@ from modelcheck.engines.python.tier.frames import CapturedLocal
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
+from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.runtime import structure
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
@@ -130,6 +133,8 @@ class UnsupportedValue(Diagnostic):
     instead: str
     has_suspended_code: bool = False
     """Whether the state holds a coroutine, a generator, a task or the like."""
+    is_library_global: bool = False
+    """Whether the value is not in the state, but in a library's global that cannot be watched."""
 
 
 class StateDependentFormula(Diagnostic):
@@ -222,15 +227,24 @@ class EventLoopRejection(SpecError):
     """A step of a spec that has its own event loop is rejected."""
 
 
+def needs_paths(error: SpecError) -> bool:
+    """Return whether a spec with an event loop would get the same rejection with graphs."""
+    cause = error.diagnostics[0]
+    if not (isinstance(error, EventLoopRejection) and isinstance(cause, UnsupportedValue)):
+        return False
+    return cause.has_suspended_code or cause.is_library_global
+
+
 def paths_may_help(error: SpecError) -> bool:
     """Return whether a spec that is rejected with stored states is to be tried with paths.
 
     A spec with an event loop may be rejected before its first task exists, for something that
-    matters only to a search that copies states, or that could say `holds`.
+    matters only to a search that copies states, or that could say `holds`.  That includes a clock
+    or randomness: a path need only be repeatable, which the replay of each violation shows.
     """
     cause = error.diagnostics[0]
     if isinstance(error, EventLoopRejection):
-        return isinstance(cause, UnsupportedValue | GlobalMutation)
+        return isinstance(cause, UnsupportedValue | GlobalMutation | ExternalInput)
     return isinstance(cause, UnsupportedValue) and cause.has_suspended_code
 
 
@@ -256,11 +270,19 @@ def freeze_or_refuse(
         if isinstance(refused, UnsavableLocal):
             raise refused from None
         problem, hint = refused.args
+        if _holds_task(error.args[0]):
+            raise Unfreezable(problem, PATHS_HINT, True) from None
     except RecursionError:
         problem = f"{place} holds a cyclic structure, or is nested too deeply"
         hint = "refer to objects by a key or an index instead"
     # Every other command starts again with graphs, and does not show this.
     raise Unfreezable(problem, f"{hint} (`mc conform` and `drive` take no object graphs)")
+
+
+def _holds_task(obj: PyObject) -> bool:
+    """Return whether an object is a task, or refers to one, as the callback of its step does."""
+    task_class = getattr(sys.modules.get("asyncio"), "Task", ())
+    return any(is_a(part, task_class) for part in (obj, *gc.get_referents(obj)))
 
 
 def refusal(

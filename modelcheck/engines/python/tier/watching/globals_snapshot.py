@@ -203,7 +203,10 @@ class _UseGuard:
                 for word in (code, *code.co_names, *code.co_consts):
                     if error := self.forbidden.get(word):
                         _, span = _locate(self._description, _GlobalUse(code, str(word)))
-                        raise SpecError(UnsupportedValue(code.co_name, *error.args, span=span))
+                        refusal = UnsupportedValue(
+                            code.co_name, *error.args, is_library_global=True, span=span
+                        )
+                        raise SpecError(refusal)
 
 
 class GlobalsSnapshot:
