@@ -57,7 +57,7 @@ class S(Spec):
 """
 LIBRARIES = {
     "plain": "def prepare(): pass\n",
-    "unwatchable": "ITEMS = (n for n in "ab")\nnext(ITEMS)\ndef prepare(): return bool(ITEMS)\n",
+    "unwatchable": "ITEMS = (n for n in 'ab')\nnext(ITEMS)\ndef prepare(): return bool(ITEMS)\n",
     "random": "import random\nclass Mask:\n    SOURCE = random.Random()\ndef prepare(): pass\n",
 }
 

@@ -30,7 +30,6 @@ from typing import Any, Final
 
 from modelcheck.ir.processes import BUNDLED_COMPONENTS
 from modelcheck.loader.errors import checks, expressions, typing
-from modelcheck.loader.syntax.traversal import CACHED_MODULES
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable
 from modelcheck.source.span import SourceFile, Span, text_at
 
@@ -178,7 +177,7 @@ def _is_record(literal: ast.Dict) -> bool:
     return any(isinstance(key, ast.Constant) and isinstance(key.value, str) for key in literal.keys)
 
 
-@lru_cache(maxsize=3 * CACHED_MODULES)
+@lru_cache(maxsize=256)  # Each limit asks for every file.
 def _identifiers(source: SourceFile) -> set[str]:
     """Return the names in a file; none for a bundled component, which the user did not write."""
     if source.path.startswith(BUNDLED_COMPONENTS):
