@@ -25,6 +25,7 @@ from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.loader.declarations.rules import check_variant_parameters
+from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.errors.loading import RepeatedParameter
 from modelcheck.loader.parameter_overrides import format_override, index_overrides
 from modelcheck.loader.redefinitions import called_classes, check_value_classes
@@ -387,7 +388,8 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
 
     if options.path_cause is not None:
         raise error
-    if isinstance(error, tier_errors.EventLoopRejection):
+    has_event_loop = isinstance(error, tier_errors.EventLoopRejection)
+    if has_event_loop:
         # The rejected step has abandoned its tasks, and they may be collected at any later time.
         warnings.filterwarnings("ignore", "coroutine .* was never awaited", RuntimeWarning)
     cause, copied = error.diagnostics[0], options.copied_fields or frozenset[str]()
@@ -397,7 +399,8 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
     may_try_graphs = options.graph_cause is None and not tier_errors.needs_paths(error)
     if may_try_graphs and tier_errors.graph_may_help(cause):
         return replace(options, graph_cause=cause)
-    if tier_errors.paths_may_help(error):
+    # Despite a clock or randomness, a violation is real if its replay repeats it.
+    if tier_errors.paths_may_help(error) or (has_event_loop and isinstance(cause, ExternalInput)):
         return replace(options, path_cause=cause, copied_fields=None)
     raise error
 

@@ -20,7 +20,6 @@ from modelcheck.engines.python.tier.frames import CapturedLocal
 from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.runtime import structure
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
@@ -239,12 +238,11 @@ def paths_may_help(error: SpecError) -> bool:
     """Return whether a spec that is rejected with stored states is to be tried with paths.
 
     A spec with an event loop may be rejected before its first task exists, for something that
-    matters only to a search that copies states, or that could say `holds`.  That includes a clock
-    or randomness: a path need only be repeatable, which the replay of each violation shows.
+    matters only to a search that copies states, or that could say `holds`.
     """
     cause = error.diagnostics[0]
     if isinstance(error, EventLoopRejection):
-        return isinstance(cause, UnsupportedValue | GlobalMutation | ExternalInput)
+        return isinstance(cause, UnsupportedValue | GlobalMutation)
     return isinstance(cause, UnsupportedValue) and cause.has_suspended_code
 
 
