@@ -24,6 +24,7 @@ import ast
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from keyword import kwlist
 from typing import Any, Final
 
@@ -176,6 +177,7 @@ def _is_record(literal: ast.Dict) -> bool:
     return any(isinstance(key, ast.Constant) and isinstance(key.value, str) for key in literal.keys)
 
 
+@lru_cache(maxsize=256)  # Each limit asks for every file.
 def _identifiers(source: SourceFile) -> set[str]:
     """Return the names in a file; none for a bundled component, which the user did not write."""
     if source.path.startswith(BUNDLED_COMPONENTS):
