@@ -266,7 +266,8 @@ engine_options: Final = _option_group(
         "--engine",
         type=click.Choice(["auto", "native", "python"]),
         default="auto",
-        help="Search engine.  `auto` uses `native` if the spec can be compiled, else `python`.",
+        help="`native` fails unless the spec is compiled, `python` compiles nothing, and `auto` "
+        "compiles if it can.",
     ),
     click.option(
         "--symmetry",
@@ -277,7 +278,7 @@ engine_options: Final = _option_group(
         "--workers",
         type=click.IntRange(min=1),
         metavar="N",
-        help="Number of threads of the native engine, within memory (default: one for each CPU; "
+        help="Number of threads of a compiled search, within memory (default: one for each CPU; "
         "at most 8, except in a hunt).",
     ),
 )

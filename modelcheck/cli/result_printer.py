@@ -234,7 +234,7 @@ class Reporter:
             name = outcome.module.name
             self._print_blockers(name, note)  # in case no search has started
             if outcome.declared is None and name not in self._explained.values():
-                self.print_note_once(f"{name} needs the Python engine for the same reasons")
+                self.print_note_once(f"{name} is not compiled, for the same reasons")
             if note.skipped and (is_abbreviated or self.writer.stdout_format != "text"):
                 self.print_note_once(self._wrap_note(f"not run: {note.skipped}"))
         if is_abbreviated or self.writer.stdout_format != "text":

@@ -57,7 +57,7 @@ from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import quote_names
 
-_NO_ORBITS: Final = "`orbits` is not compared: only the native engine counts them"
+_NO_ORBITS: Final = "`orbits` is not compared: only a compiled search counts them"
 
 
 class Searches(NamedTuple):

@@ -227,7 +227,7 @@ def describe_stuck(
     """Name the `known` stuck instance, and the others that a short forward search confirms."""
     futures = {condition: future_of(condition, state) for condition in conditions}
     if futures[known] is None:
-        message = f"{_title(known.instance_in(state))} is not stuck in the Python engine"
+        message = f"{_title(known.instance_in(state))} is not stuck in CPython"
         raise InternalError(message)
     stuck = (x for x, future in futures.items() if x is known or (future and future.is_complete))
     *others, last = (_title(condition.instance_in(state)) for condition in stuck)

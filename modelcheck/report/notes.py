@@ -100,13 +100,10 @@ class PythonTierNote:
     @property
     def summary(self) -> str:
         if self.is_refused:
-            return "outside the compiled subset"
+            return "not compiled"
         symmetry = ", without symmetry reduction" if self.is_symmetry_off else ""
-        if self.libraries:
-            return (
-                f"checked by the Python engine{symmetry}, as it uses {quote_names(self.libraries)}"
-            )
-        return f"not compiled, so checked by the slower Python engine{symmetry}"
+        cause = f", as it uses {quote_names(self.libraries)}" if self.libraries else ""
+        return f"not compiled{cause}, so its check is slower{symmetry}"
 
     @property
     def skipped(self) -> str:
@@ -166,9 +163,9 @@ def skipped_checks(outcome: Outcome) -> Iterator[str]:
 
 _PHRASES: Final = {
     Effect.NO_SYMMETRY: "symmetry reduction is off",
-    Effect.INITIAL_STATES: "the Python engine enumerates the initial states, which is slow",
+    Effect.INITIAL_STATES: "finding the initial states is not compiled, so it is slow",
     Effect.SLOW_MODE: "the search is slowed",
-    Effect.LIVENESS: "liveness is checked by the Python engine, which is slow",
+    Effect.LIVENESS: "the liveness check is not compiled, so it is slow",
 }
 
 
@@ -275,11 +272,11 @@ def _is_redundant(slowdown: Slowdown, result: Result) -> bool:
 def _effects_text(slowdown: Slowdown, outcome: Outcome) -> str:
     result, effects = outcome.result, slowdown.effects
     if Effect.PYTHON_ENGINE in effects:
-        verb = "simulates" if result.method is Method.SIMULATION else "explores"
+        search = "simulation" if result.method is Method.SIMULATION else "search"
         if slowdown.cause.span == NO_SPAN:  # the machine: without a name, it is printed only once
-            return f"the python engine {verb}"
-        symmetry = ", without symmetry reduction" if Effect.NO_SYMMETRY in effects else ""
-        return f"the python engine {verb} {outcome.spec}{symmetry}"
+            return f"the {search} is not compiled"
+        symmetry = ", and has no symmetry reduction" if Effect.NO_SYMMETRY in effects else ""
+        return f"the {search} of {outcome.spec} is not compiled{symmetry}"
     phrases = (_PHRASES.get(effect) or _share_text(slowdown.steps, result) for effect in effects)
     is_partial = Effect.NO_SYMMETRY in effects and result.symmetry.group_order > 1
     return f"{outcome.module.name}: {', and '.join(phrases)}{' for one sort' if is_partial else ''}"

@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from modelcheck.runner.drivers.searched import Searched
     from modelcheck.runner.spec_loading import PreparedSpec
 
-NEEDS_PYTHON: Final = "needs the Python engine"
+NEEDS_PYTHON: Final = "the spec is not compiled"
 
 _MIN_NATIVE_SIMULATION_STEPS: Final = 2000
 """Below this many steps, simulating in Python is faster than compiling."""
@@ -227,7 +227,7 @@ def preload_engines() -> None:
 def native_unavailable_reason() -> str | None:
     """Return why the native engine cannot run on this machine, or `None` if it can."""
     if sys.byteorder != "little" or sys.maxsize < 1 << 62:
-        return "the native engine needs a 64-bit little-endian processor"
+        return "compiled code needs a 64-bit little-endian processor"
     try:
         import_module("array")  # load it for the Python engine before LLVM takes the memory
         binding = import_module("llvmlite.binding")
@@ -355,11 +355,11 @@ def _not_sharded(spec: PreparedSpec, options: Options, observer: ProgressObserve
     from modelcheck.runner.drivers.python import empty_result  # slow to load
 
     if observer is not None and options.remains is None:
-        why = f"{NEEDS_PYTHON}, which cannot use"
+        why = "is not compiled, so it cannot use"
         if spec.loaded.order_limits is not None:
             why = "may depend on an iteration order, so it cannot use"
         elif spec.loaded.options.has_misspeculated:
-            why = f"breaks a presumption of the compiler and {why}"
+            why = "has a step that is not compiled, so it cannot use"
         note = f"{spec.loaded.module.name} {why} `--store` or `--cluster`; check it without them"
         observer(Progress(0, 0, 0, 0, 0.0, note))
     reason = Reason.NOT_SHARDED

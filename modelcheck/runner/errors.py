@@ -48,7 +48,7 @@ class NoNativeEngine(Diagnostic):
     """`--engine native` is set, but that engine cannot run this spec or on this machine."""
 
     code = "MC303"
-    message_template = "the native engine cannot run `{spec}`: {why}"
+    message_template = "compiled code cannot run `{spec}`: {why}"
     help_template = "{advice}"
 
     spec: str
@@ -60,7 +60,7 @@ class SymmetryUnsupported(Diagnostic):
     """Symmetry reduction is requested of the Python engine."""
 
     code = "MC304"
-    message_template = "the python engine does not use symmetry: it visits every state"
+    message_template = "a search that is not compiled has no symmetry reduction"
     help_template = "omit `--engine python`, or use `--symmetry off`"
 
 

@@ -82,5 +82,7 @@ class ProgressLog:
 def announce_one_worker(requested: int | None, observer: ProgressObserver | None) -> None:
     """Report to `observer` that the Python engine ignores `--workers`, if that asks for several."""
     if observer is not None and requested is not None and requested > 1:
-        note = f"using 1 of {requested} workers, because the Python engine runs on one core"
+        note = (
+            f"using 1 of {requested} workers, because a search that is not compiled uses one core"
+        )
         observer(Progress(0, 0, 0, 0, 0.0, note))

@@ -497,4 +497,4 @@ def test_each_spec_of_a_file_says_that_it_is_not_compiled(capsys, write_spec):
     run(["check", "s.py"])
     notes = capsys.readouterr().err
     assert "Bug is not compiled" in notes
-    assert "Fix needs the Python engine for the same reasons" in notes
+    assert "Fix is not compiled, for the same reasons" in notes

@@ -225,7 +225,7 @@ def test_a_violation_quotes_the_claim_and_its_fields(mc: Mc) -> None:
 def test_a_report_has_the_note(form: str, mc: Mc) -> None:
     done = mc(f"check bank.py::Lazy --report {form}")
     assert done.code == 13
-    assert "not compiled, so checked by the slower Python engine" in done.out
+    assert "not compiled, so its check is slower" in done.out
 
 
 @pytest.mark.thorough

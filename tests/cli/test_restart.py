@@ -348,7 +348,7 @@ def test_the_python_tier_does_not_fill_the_memory_a_third_time(check):
     text = LATE.format(f"{loop}\n        assert self.n < 390")
     Path("spec.py").write_text(text.replace("n: int = 0", "n: int = 0\n    last: int = 0"))
     report = check()
-    assert (report["exit_code"], report["restart"]["abandoned"]) == (20, "needs the Python engine")
+    assert (report["exit_code"], report["restart"]["abandoned"]) == (20, "the spec is not compiled")
 
 
 @pytest.mark.thorough

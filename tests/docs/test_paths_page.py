@@ -53,6 +53,6 @@ def test_a_command_takes_the_paths_in_its_row(command, path, tmp_path, monkeypat
     assert cells[path] == ("no" if is_refused else "yes"), text
     if is_refused:
         assert ("may depend on an iteration order" in text) == (path == "accelerated"), text
-        assert ("Python engine" in text) == (path == "tier"), text
+        assert ("is not compiled, so its check" in text) == (path == "tier"), text
     else:
         assert code in {0, 20}, text

@@ -94,9 +94,7 @@ def command(
         _emit_wrapped(f"note: {note}")
     spec = prepare_single_spec(f"{path}::{imported.translation.class_name}", ())
     blockers = PythonTierNote.from_reasons(spec.loaded.reasons).blockers
-    output.emit(
-        "Not compiled, so the slower Python engine checks it:" if blockers else "It compiles."
-    )
+    output.emit("Not compiled, so its check is slower:" if blockers else "It compiles.")
     for line in blockers:
         _emit_wrapped(f"  {line}")
     if comparison := imported.compare(spec):

@@ -414,7 +414,7 @@ def _validate_sharding(options: EngineOptions) -> None:
     """Raise `ConfigError` (MC312) if a store or a cluster is requested of the Python engine."""
     if options.is_sharded and options.engine is Engine.PYTHON:
         flag = "--cluster" if options.store is None else "--store"
-        reason = "only the native engine can run a sharded search"
+        reason = "only compiled code can run a sharded search"
         raise ConfigError(ExclusiveOptions("--engine python", flag, reason))
 
 

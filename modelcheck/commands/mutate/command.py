@@ -127,7 +127,7 @@ def mutate(
     # Import the engines before any child is forked, so that each child inherits them.
     preload_engines()
     if unavailable := native_unavailable_reason():
-        request.on_note(f"the python engine explores: {unavailable}")
+        request.on_note(f"the search is not compiled: {unavailable}")
     plans = [
         _plan_mutations(target, request)
         for target in spec_loading.resolve_targets(request.spec, request.on_note)

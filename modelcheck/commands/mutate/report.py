@@ -69,7 +69,7 @@ _OBSTACLE_TEXTS = {
     Obstacle.BUDGET: "default limit on CPU time reached",
     Obstacle.CRASH: "crashed",
     Obstacle.IMPORT: "its import took too long",
-    Obstacle.COMPARISON: "the original breaks a presumption of the compiler during the comparison",
+    Obstacle.COMPARISON: "during the comparison, the original takes a step that is not compiled",
 }
 
 

@@ -144,6 +144,6 @@ def _sorted_keys(table: Expr, key_type: Type) -> Expr:
     span = table.span
     # The tier puts shorter sequences first, but `Sorted` is lexicographic.
     if find_types(ty.ListType, key_type):
-        raise unknown_order(span, "a dict whose keys the tier sorts by length")
+        raise unknown_order(span, "a dict whose keys contain lists or tuples of any length")
     keys = ex.Keys(table, ty.IterableType(key_type, ordered=False), span=span)
     return ex.Sorted(keys, descending=False, type=ty.ListType(key_type), span=span)

@@ -491,9 +491,7 @@ class MonotonicNotCompiled(Diagnostic):
     """A spec with a monotonic sort is outside the compiled subset, so its rules are unchecked."""
 
     code = "MC264"
-    message_template = (
-        "the monotonic sort `{sort}` requires `{spec}` to be within the compiled subset"
-    )
+    message_template = "the monotonic sort `{sort}` requires `{spec}` to be compiled"
     help_template = (
         "rewrite {lines}, or replace the class with `{sort} = int` and bound its values "
         "with a `@constraint`"

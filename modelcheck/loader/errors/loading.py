@@ -305,7 +305,7 @@ class CompiledSpecRequired(Diagnostic):
     """A command needs the IR of a spec that is outside the compiled subset."""
 
     code = "MC299"
-    message_template = "{what} requires `{spec}` to be within the compiled subset{cause}"
+    message_template = "{what} requires `{spec}` to be compiled{cause}"
     help_template = "rewrite {lines}, or use plain `mc check`, which {alternative}"
 
     what: str
@@ -316,10 +316,10 @@ class CompiledSpecRequired(Diagnostic):
     has_misspeculated: bool = False
 
     def _template_fields(self) -> dict[str, object]:
-        cause, alternative = "", "falls back to the Python engine"
+        cause, alternative = "", "runs it without compiling"
         if self.is_order_dependent:
             cause = ", but it may depend on an iteration order"
             alternative = "checks iteration orders at run time"
         elif self.has_misspeculated:
-            cause = ", but a step breaks a presumption of the compiler"
+            cause = ", but a step does something that was not compiled"
         return {**super()._template_fields(), "cause": cause, "alternative": alternative}

@@ -97,7 +97,7 @@ def _search_and_replay(
     spec: PreparedSpec, options: Options, observer: ProgressObserver | None, cross_check: int | None
 ) -> Result:
     if _presumes_in_liveness(spec, options.properties):
-        why = "a temporal claim or a `@fair` method is compiled on a presumption"
+        why = "a temporal claim or a `@fair` method is compiled only for the usual case"
         return _search_without_solver(spec, options, options.limits.seconds, cross_check, why)
     memory_limit = options.limits.memory_bytes
     with (

@@ -329,7 +329,7 @@ class ResultBuilder:
                     steps = [*transitions_so_far, *([] if transition is None else [transition])]
                     trace = Trace(tuple(map(self._system.to_step, steps)))
                     return validate_trace(self._model, trace, hit)
-        message = f"the Python engine does not reproduce the hit of {expected.name}"
+        message = f"CPython does not reproduce the hit of {expected.name}"
         raise InternalError(message)
 
     def _concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:

@@ -109,8 +109,8 @@ def test_without_the_native_engine_everything_but_orbits_is_compared(
     assert run_gate(path, "--json") == 0
     captured = capsys.readouterr()
     notes = [
-        "the python engine explores: llvmlite is not installed",
-        "`orbits` is not compared: only the native engine counts them",
+        "the search is not compiled: llvmlite is not installed",
+        "`orbits` is not compared: only a compiled search counts them",
     ]
     assert captured.err == "".join(f"note: {each}\n" for each in notes)
     report = json.loads(captured.out)

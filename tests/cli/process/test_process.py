@@ -136,7 +136,7 @@ def test_a_low_address_space_limit_never_causes_a_traceback(kilobytes: int, spec
     )
     assert completed.returncode in {0, 20}, completed.stderr
     assert not completed.stderr or completed.stderr.startswith(
-        b"note: the python engine explores: "
+        b"note: the search is not compiled: "
     )
 
 
@@ -156,7 +156,7 @@ def test_without_llvmlite_the_python_engine_runs_with_one_note(tmp_path: Path) -
         env={**os.environ, "PYTHONPATH": str(tmp_path)},
     )
     why = "llvmlite cannot be used here: no such processor"
-    assert completed.stderr == f"note: the python engine explores: {why}\n"
+    assert completed.stderr == f"note: the search is not compiled: {why}\n"
     assert completed.returncode == 0
 
 

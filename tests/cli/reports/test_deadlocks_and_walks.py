@@ -92,7 +92,7 @@ def test_a_deadlock_shows_the_last_state_and_each_false_guard(
     output_of: Command, source: str
 ) -> None:
     lines = [" ".join(each.split()) for each in output_of(source, "check").splitlines()]
-    assert any("Python engine" in each for each in lines) == (source is PYTHON_TIER)
+    assert any("is not compiled" in each for each in lines) == (source is PYTHON_TIER)
     assert lines[2:4] == ["state waiting: {Thread1, Thread2}", 'note: "<b>"']
     assert [each for each in lines[4:13] if "is false" not in each] == [
         "blocked wait(Thread1) spec.py:18",

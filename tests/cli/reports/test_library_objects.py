@@ -36,7 +36,7 @@ class Room(Spec):
 """
 TYPED_LAMP = LAMP.replace("(self):", "(self) -> None:")
 PLACES = ["specs/lamp.py", "src/lamp.py", "site-packages/lamp.py"]
-ONE_LINE = "note: Room is checked by the Python engine, as it uses `lamp`\n"
+ONE_LINE = "note: Room is not compiled, as it uses `lamp`, so its check is slower\n"
 
 
 @pytest.fixture

@@ -205,5 +205,5 @@ def test_the_python_tier_is_announced_and_inconclusive(tmp_path: Path) -> None:
     path.write_text(text.replace("self.n >= 0", "self.n**0.5 >= 0"), encoding="utf-8")
     spec = prepare_single_spec(f"{path}::Live", ())
     result = explore_with_engine(spec, ALL, EngineOptions(store=tmp_path / "s"), reports.append)
-    assert "needs the Python engine" in str(reports[-1].note)
+    assert "is not compiled, so it cannot use" in str(reports[-1].note)
     assert [each.verdict for each in result.properties] == [Inconclusive(Reason.NOT_SHARDED)] * 2

@@ -68,8 +68,8 @@ def test_the_native_engine_is_selected_without_a_note(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("target", "value", "why"),
     [
-        ("sys.byteorder", "big", "the native engine needs a 64-bit little-endian processor"),
-        ("sys.maxsize", 2**31 - 1, "the native engine needs a 64-bit little-endian processor"),
+        ("sys.byteorder", "big", "compiled code needs a 64-bit little-endian processor"),
+        ("sys.maxsize", 2**31 - 1, "compiled code needs a 64-bit little-endian processor"),
         (
             "modelcheck.runner.engine_selection._LLVM_RESERVE_BYTES",
             1 << 62,

@@ -392,7 +392,7 @@ def _evaluate(node: ast.expr, site: _InstantiationSite) -> object:
     for source in component_arguments.argument_sources(node, site.definition):
         _record_folding(source, scope)
         if _may_observe_order(source, scope) and scope.context.is_for_accelerator():
-            hint = "only the Python tier can tell whether an iteration order decides this argument"
+            hint = "the compiler cannot tell whether an iteration order decides this argument"
             raise LoweringError(UnsupportedCall(ast.unparse(source), hint, span=scope.span(node)))
     if (value := evaluate()) is not component_arguments.NOT_CONSTANT:
         return value

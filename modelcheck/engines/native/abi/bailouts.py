@@ -77,11 +77,7 @@ class Unsupported(Exception):  # control flow, not an error in the spec
     def __init__(self, what: object, hint: str | None = None, span: Span = NO_SPAN) -> None:
         """Take a message, or the unsupported IR node or type."""
         super().__init__(what)
-        self.reason = (
-            what
-            if isinstance(what, str)
-            else "the native engine cannot compile this use of a value"
-        )
+        self.reason = what if isinstance(what, str) else "cannot compile this use of a value"
         self.hint = hint
         self.span = span
 

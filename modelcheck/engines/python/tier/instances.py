@@ -714,7 +714,7 @@ class PythonTierInstances(InstanceFactory):
         Raises: `TypeError` for values from elsewhere, which only a replay can turn into a state.
         """
         if not isinstance(state, _TracedState):
-            message = "the values do not determine a state on the Python tier"
+            message = "the values do not determine a state of a spec that is not compiled"
             raise TypeError(message)
         return state.state
 

@@ -221,7 +221,7 @@ class StoreFolder:
             return "the release that wrote the store may have missed steps or errors"
         if stored.rank > self._identity.presumptions.rank:
             raise StoredPresumptions(stored)
-        return "the store rests on a presumption that has failed"
+        return "the store is from a search that met a step which was not compiled"
 
     def _require_writable(self) -> None:
         """Fail now rather than at the first checkpoint."""

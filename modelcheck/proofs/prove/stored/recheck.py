@@ -235,7 +235,7 @@ def recheck_certificate(
         scope = declared_scope(prepared, certificate.unknowns)
         return RecheckResult(certificate, (), 0, undecided, scope=scope)
     except Misspeculation:
-        difference = "a presumption of the compiler"
+        difference = "a step that is not compiled"
     except certificate_obligations.InvalidCertificateError as error:
         difference = f"the induction of {error}"
     except (InvalidLemmaError, ConfigError) as error:

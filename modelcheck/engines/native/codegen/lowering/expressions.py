@@ -196,7 +196,7 @@ def _emit_by_node_type(context: LoweringContext, expr: Expr, scope: EmitScope) -
             return collection_ops.emit_remove(emitter, value, context.emit_value(key, scope))
         case ex.Keys() | ex.MapValues() | ex.Items() | ex.Reversed() | ex.ListComprehension():
             # Not a value: only `loops.for_each` iterates over it.
-            reason = "the native engine cannot store or pass on a dict view or an iterator"
+            reason = "compiled code cannot store or pass on a dict view or an iterator"
             raise Unsupported(reason, "wrap it in `list(...)`")
         case ex.MakeTuple(items):  # destructured by the enclosing loop
             return TypedValue(expr.type, tuple(context.emit_value(item, scope) for item in items))
