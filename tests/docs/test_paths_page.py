@@ -53,6 +53,7 @@ def test_a_command_takes_the_paths_in_its_row(command, path, tmp_path, monkeypat
     assert cells[path] == ("no" if is_refused else "yes"), text
     if is_refused:
         assert ("may depend on an iteration order" in text) == (path == "accelerated"), text
-        assert ("is not compiled, so its check" in text) == (path == "tier"), text
+        is_not_compiled = "without compiling" in text or "is not compiled, so it cannot" in text
+        assert is_not_compiled == (path == "tier"), text
     else:
         assert code in {0, 20}, text

@@ -69,7 +69,7 @@ def check(tmp_path, monkeypatch, capsys):
 def test_a_store_starts_again_when_a_table_grows_and_resumes_with_that_table(check, options):
     check(FORMATS, f"{options} --max-depth 5")
     report, notes = check(FORMATS, f"{options} --max-depth 100")
-    assert "a presumption that has failed" in notes
+    assert "met a step which was not compiled" in notes
     assert not report["sharding"].get("resumed")
     report, notes = check(FORMATS, f"{options} --max-depth 110")
     assert report["sharding"]["resumed"]
@@ -88,7 +88,7 @@ def test_a_resumed_search_that_leaves_the_compiled_subset_has_no_verdict(check):
     assert check(STORES_NONE, "--max-depth 5")[0]["distinct"] == 6
     for _ in range(2):
         report, notes = check(STORES_NONE)
-        assert "breaks a presumption" in notes
+        assert "has a step that is not compiled" in notes
         assert (report["exit_code"], report["distinct"]) == (20, 0)
         assert {claim["verdict"] for claim in report["properties"]} == {"inconclusive"}
 
