@@ -205,7 +205,7 @@ def outdated_forms(loaded: LoadedSpec) -> Iterator[LoadedSpec]:
 
 
 def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
-    from modelcheck.engines.python.tier.errors import DictOrderDependence
+    from modelcheck.engines.python.tier.state.errors import DictOrderDependence
     from modelcheck.engines.python.value_conversion import format_exception  # start-up time
 
     step = f"{function}()"
@@ -384,7 +384,7 @@ def restarted(options: CompileOptions, error: SpecError) -> CompileOptions:
     start from the initial states, because trees have lost the sharing in the states so far.
     Raises: `error` if no other options would help.
     """
-    from modelcheck.engines.python.tier import errors as tier_errors  # start-up time
+    from modelcheck.engines.python.tier.state import errors as tier_errors  # start-up time
 
     if options.path_cause is not None:
         raise error

@@ -30,10 +30,10 @@ class SlowMode(Enum):
         "define what you use of it in the spec's file, and remove the import",
     )
 
-    # Runs are memoised by whole objects, and not by their attributes (`tier/attributes.py`).
+    # Runs are memoised by whole objects, and not by their attributes (`tier/state/attributes.py`).
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
 
-    # States cannot share one interned object for equal records (`tier/heap.py`).
+    # States cannot share one interned object for equal records (`tier/state/heap.py`).
     IDENTITY = "a test of identity makes each step copy its records", "compare a key with `==`"
     FROZEN_WRITES = "this may change frozen records, so each step copies them", "use `replace`"
     PACKAGE = "this package is not analysed, so each step copies its records", "do without it"

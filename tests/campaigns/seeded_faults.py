@@ -247,7 +247,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "memo-misses-last-read",
         "Python tier",
-        "engines/python/tier/bindings.py",
+        "engines/python/tier/memo/bindings.py",
         "dict.fromkeys(reads)",
         "dict.fromkeys([*reads][:-1])",
         f"check {README_ONLY}/distance_vector.py --property deadlock",
@@ -264,7 +264,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "list-thawed-in-node-order",
         "Python tier",
-        "engines/python/tier/heap.py",
+        "engines/python/tier/state/heap.py",
         "cls(map(self.immutable.__getitem__, children)).copy",
         "cls(map(self.immutable.__getitem__, sorted(children))).copy",
         f"check {README_ONLY}/tcp_handshake.py --property no_half_open",
@@ -280,7 +280,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "node-key-misses-first-child",
         "Python tier",
-        "engines/python/tier/heap.py",
+        "engines/python/tier/state/heap.py",
         "key = (shape, mask & 1, *nodes)",
         "key = (shape, mask & 1, *nodes[1:])",
         f"check {FIRST_TRY}/rough/swim.py --property deadlock",
@@ -288,7 +288,7 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
     Fault(
         "first-argument-skipped",
         "Python tier",
-        "engines/python/tier/bindings.py",
+        "engines/python/tier/memo/bindings.py",
         "map(id, offer.objects))]",
         "map(id, offer.objects[1:]))]",
         f"check {FIRST_TRY}/rough/swim.py --property deadlock",

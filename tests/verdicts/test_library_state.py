@@ -16,7 +16,7 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.crosscheck import rules
 from modelcheck.engines.options import Options
-from modelcheck.engines.python.tier import cache_audit
+from modelcheck.engines.python.tier.audit import cache_audit
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.defaults import find_sentinels
 from modelcheck.loader.spec_file import load_spec_file

@@ -163,7 +163,10 @@ def load_trace_and_spec(
 
 def _path_options() -> CompileOptions:
     """Return the options for a trace whose states hold suspended code."""
-    from modelcheck.engines.python.tier.errors import PATHS_HINT, UnsupportedValue  # start-up time
+    from modelcheck.engines.python.tier.state.errors import (  # start-up time
+        PATHS_HINT,
+        UnsupportedValue,
+    )
 
     problem = "the states hold suspended code"
     cause = UnsupportedValue("the trace", problem, PATHS_HINT, has_suspended_code=True)

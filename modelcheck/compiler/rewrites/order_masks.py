@@ -9,8 +9,9 @@ That is needed for `==`, which ignores the order of every plain dict (`NO_ORDERS
 needed in an *accelerator*: compiled code that must have the same states as the *Python tier*, which
 runs the spec on CPython and stores the order of only some dicts.  An `OrderMask` says which.
 
-The tier's side of this is in `engines/python/tier/heap.py`: `_child_masks` passes the bits down,
-and `child_order` sorts.  `test_a_spec_has_the_states_and_verdicts_of_the_tier` compares the two.
+The tier's side of this is in `engines/python/tier/state/heap.py`: `_child_masks` passes the bits
+down, and `child_order` sorts.  `test_a_spec_has_the_states_and_verdicts_of_the_tier` compares the
+two.
 
 Invariant: `masked_types` and `sort_dicts` pass the same mask to each part of a type.  The first
 finds what needs sorting, which is nothing within an `OrderedDict`.  The second rebuilds just those

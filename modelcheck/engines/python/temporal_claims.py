@@ -128,7 +128,7 @@ def ground_or_reject(claim: Temporal, binding: Binding) -> ltl.GroundFormula:
     except EvaluationError as error:
         nodes = walk_with_callees(*(x for function in claim.bodies for x in function.body))
         if any(isinstance(x, Fail) and x.is_limit and x.span == error.span for x in nodes):
-            from modelcheck.engines.python.tier.errors import EndlessStep  # start-up time
+            from modelcheck.engines.python.tier.state.errors import EndlessStep  # start-up time
 
             limit = "the iterations that the compiler unrolls"
             raise SpecError(EndlessStep(claim.name, limit, span=error.span)) from None
@@ -136,7 +136,7 @@ def ground_or_reject(claim: Temporal, binding: Binding) -> ltl.GroundFormula:
 
 
 def _building_error(claim: Temporal, cause: str, span: Span) -> SpecError:
-    from modelcheck.engines.python.tier.errors import UnsupportedValue  # start-up time
+    from modelcheck.engines.python.tier.state.errors import UnsupportedValue  # start-up time
 
     problem = f"building the formula raises {cause}"
     hint = "exclude the values for which it raises, with an earlier `require` or `if`"

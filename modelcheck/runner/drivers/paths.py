@@ -22,7 +22,7 @@ from modelcheck.engines.claim_hits import Hit, LocatedHit
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.paths.model import Path, PathModel, PathState
-from modelcheck.engines.python.tier.errors import is_about_suspended_code
+from modelcheck.engines.python.tier.state.errors import is_about_suspended_code
 from modelcheck.engines.sequential_bfs import SequentialBFS
 from modelcheck.engines.settlement import conclude
 from modelcheck.host.overrun import enforced

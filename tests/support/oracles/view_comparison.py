@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from modelcheck.engines.model import StepError, Transition, target_states
 from modelcheck.engines.python.loaded_spec import Program
-from modelcheck.engines.python.tier.bindings import Callee
+from modelcheck.engines.python.tier.memo.bindings import Callee
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 
 

@@ -26,7 +26,8 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.paths.keys import Fingerprinter
 from modelcheck.engines.python.paths.runs import Blueprint, Move, NeedsOtherStates, Run
 from modelcheck.engines.python.spec_model import module_signature
-from modelcheck.engines.python.tier import choices, errors
+from modelcheck.engines.python.tier import choices
+from modelcheck.engines.python.tier.state import errors
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.ir.values import Value

@@ -28,9 +28,9 @@ from typing import Final, NamedTuple, TextIO
 
 from modelcheck.bounds import is_within_bounds
 from modelcheck.engines.python.choice_enumeration import ActionContext
-from modelcheck.engines.python.tier import errors
-from modelcheck.engines.python.tier.heap import Heap, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, StateWasRead
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.engines.python.value_conversion import Labelled, format_exception, to_value
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.values import Atom, Value, format_value

@@ -35,13 +35,13 @@ from typing import Final, NamedTuple, NoReturn
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.claims import BoundClaim, ClaimWitness
 from modelcheck.engines.python.state_proxies import STATE_ATTRIBUTE
-from modelcheck.engines.python.tier import errors
-from modelcheck.engines.python.tier.bindings import Callee, ReadCache
-from modelcheck.engines.python.tier.cache_audit import result_or_error
+from modelcheck.engines.python.tier.audit.cache_audit import result_or_error
 from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, REJECTING_EXCEPTIONS, Attempt
-from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import StateWasRead
+from modelcheck.engines.python.tier.memo.bindings import Callee, ReadCache
 from modelcheck.engines.python.tier.runs import MethodRunner
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import ABSENT, Node
 from modelcheck.engines.python.tier.steps import SAMPLE_PERIOD, THOROUGH_RUNS
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.host.watchdog import LimitExceeded

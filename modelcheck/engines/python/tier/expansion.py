@@ -14,7 +14,7 @@ other conditions, and reject the spec if the targets differ:
 `steps.py` makes two more such comparisons, for determinism and for the order of dicts.  If one
 fails, it calls a `reject_` method here, which repeats the runs to find what to blame.
 
-The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
+The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py` and
 `tests/verdicts/test_library_state.py`.
 """
 
@@ -27,11 +27,11 @@ from typing import Final, NoReturn
 
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier import comparison
-from modelcheck.engines.python.tier.address_audit import AddressAudit, Steps
-from modelcheck.engines.python.tier.bindings import Binding, Callee
-from modelcheck.engines.python.tier.cache_audit import SUCCESSORS
-from modelcheck.engines.python.tier.rejections import Call
+from modelcheck.engines.python.tier.audit import comparison
+from modelcheck.engines.python.tier.audit.address_audit import AddressAudit, Steps
+from modelcheck.engines.python.tier.audit.cache_audit import SUCCESSORS
+from modelcheck.engines.python.tier.audit.rejections import Call
+from modelcheck.engines.python.tier.memo.bindings import Binding, Callee
 from modelcheck.engines.python.tier.runs import UNRECORDED, MethodRunner, Recording, Selection
 from modelcheck.engines.python.tier.stored_orders import StoredOrders
 from modelcheck.ir.module import Action

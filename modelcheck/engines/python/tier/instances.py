@@ -38,14 +38,14 @@ from typing import Final, NoReturn
 from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.choice_enumeration import InstanceFactory, InternedState, OutOfBounds
-from modelcheck.engines.python.tier import aliasing, suffixes
-from modelcheck.engines.python.tier.addresses import refuse_stored_address
-from modelcheck.engines.python.tier.attributes import AttributeRecorder
-from modelcheck.engines.python.tier.bounds import NodeBounds
-from modelcheck.engines.python.tier.entries import Entries, Probe, Table, fields_of, memoised
-from modelcheck.engines.python.tier.errors import Unfreezable, freeze_or_refuse
-from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER, Heap, Node
-from modelcheck.engines.python.tier.layouts import (
+from modelcheck.engines.python.tier.state import aliasing, suffixes
+from modelcheck.engines.python.tier.state.addresses import refuse_stored_address
+from modelcheck.engines.python.tier.state.attributes import AttributeRecorder
+from modelcheck.engines.python.tier.state.bounds import NodeBounds
+from modelcheck.engines.python.tier.state.entries import Entries, Probe, Table, fields_of, memoised
+from modelcheck.engines.python.tier.state.errors import Unfreezable, freeze_or_refuse
+from modelcheck.engines.python.tier.state.heap import ABSENT, EVERY_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state.layouts import (
     Layout,
     Slot,
     StateLayout,
@@ -53,7 +53,7 @@ from modelcheck.engines.python.tier.layouts import (
     copied_state,
     detached_copy,
 )
-from modelcheck.engines.python.tier.tie_breaking import ObjectNumbering
+from modelcheck.engines.python.tier.state.tie_breaking import ObjectNumbering
 from modelcheck.engines.python.tier.watching.globals_monitor import GlobalsMonitor
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.value_conversion import format_exception

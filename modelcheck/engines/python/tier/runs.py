@@ -22,7 +22,7 @@ state cannot represent, such as changing a global, and the spec is *rejected* (`
 The invariant is that no run can affect a later one except through its target.  That is why phases
 4 and 5 also follow a run that is disabled or ends in an evaluation error.
 
-The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
+The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py` and
 `tests/verdicts/test_library_state.py`.
 """
 
@@ -36,14 +36,15 @@ from typing import Final, NamedTuple, NoReturn, TypeAlias
 
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier import choices, errors
-from modelcheck.engines.python.tier.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier import choices
+from modelcheck.engines.python.tier.audit.cache_audit import CacheAudit
+from modelcheck.engines.python.tier.audit.rejections import Rejections
 from modelcheck.engines.python.tier.branches import BranchLog
-from modelcheck.engines.python.tier.cache_audit import CacheAudit
-from modelcheck.engines.python.tier.heap import ABSENT, EVERY_ORDER
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.rejections import Rejections
-from modelcheck.engines.python.tier.views import ViewRecorder
+from modelcheck.engines.python.tier.memo.bindings import Binding, Callee, Effect
+from modelcheck.engines.python.tier.memo.views import ViewRecorder
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import ABSENT, EVERY_ORDER
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import is_a

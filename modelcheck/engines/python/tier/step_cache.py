@@ -33,11 +33,11 @@ from typing import TypeAlias
 
 from modelcheck.engines.model import Transition
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier.bindings import CONVERTED, Binding, Callee, Effect
-from modelcheck.engines.python.tier.entries import Probe, fields_of, memoised
 from modelcheck.engines.python.tier.expansion import Expander, in_source_order
+from modelcheck.engines.python.tier.memo.bindings import CONVERTED, Binding, Callee, Effect
 from modelcheck.engines.python.tier.runs import UNRECORDED, MethodRunner, Recording, new_tuple
-from modelcheck.engines.python.tier.suffixes import NO_SHARING
+from modelcheck.engines.python.tier.state.entries import Probe, fields_of, memoised
+from modelcheck.engines.python.tier.state.suffixes import NO_SHARING
 
 _Reads: TypeAlias = list[int | Probe]
 

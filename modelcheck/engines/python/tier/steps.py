@@ -31,10 +31,11 @@ from typing import Final
 
 from modelcheck.engines.model import INIT_ACTION, BranchRun, Transition, target_states
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier import comparison, errors
-from modelcheck.engines.python.tier.bindings import Callee
+from modelcheck.engines.python.tier.audit import comparison
 from modelcheck.engines.python.tier.expansion import Expander
+from modelcheck.engines.python.tier.memo.bindings import Callee
 from modelcheck.engines.python.tier.runs import MethodRunner, Selection, Selector
+from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.step_cache import StepCache
 from modelcheck.ir.module import Action
 from modelcheck.runtime.description import SpecDescription

@@ -21,10 +21,10 @@ from functools import partial
 from typing import NoReturn
 
 from modelcheck.engines.model import StepError, Transition
-from modelcheck.engines.python.tier import comparison
-from modelcheck.engines.python.tier.errors import SetOrderDependence
-from modelcheck.engines.python.tier.heap import Node
+from modelcheck.engines.python.tier.audit import comparison
 from modelcheck.engines.python.tier.runs import MethodRunner
+from modelcheck.engines.python.tier.state.errors import SetOrderDependence
+from modelcheck.engines.python.tier.state.heap import Node
 from modelcheck.runtime.structure import PyObject, exact_shape
 from modelcheck.runtime.unordered_list import UnorderedList
 from modelcheck.source.diagnostic import SpecError

@@ -39,7 +39,7 @@ from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.parameter_values import TooManyValues
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier import claims
-from modelcheck.engines.python.tier.bindings import Binding, Callee
+from modelcheck.engines.python.tier.memo.bindings import Binding, Callee
 from modelcheck.engines.python.tier.runs import MethodRunner
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.transition_system import ActionPredicates

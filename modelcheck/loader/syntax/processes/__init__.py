@@ -3,7 +3,7 @@
 A process is a generator, but a state must be a value that can be copied and compared. So the loader
 compiles the generator to a state machine, from syntax tree to syntax tree, before the file is
 executed. The engines then run ordinary actions. They still know which fields hold frames: the
-Python tier, for one, treats saved locals specially (`engines/python/tier/frames.py`).
+Python tier, for one, treats saved locals specially (`engines/python/tier/state/frames.py`).
 
     @process(Thread)                    add: dict[Thread, add__at__read | add__at__write | ...]
     def add(self, t: Thread):

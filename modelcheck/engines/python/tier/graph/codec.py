@@ -38,12 +38,12 @@ from operator import attrgetter
 from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Final
 
-from modelcheck.engines.python.tier.frames import CapturedLocal
 from modelcheck.engines.python.tier.graph.constants import Constants
 from modelcheck.engines.python.tier.graph.natives import WEAK_REFERENCES, decompose_native
 from modelcheck.engines.python.tier.graph.opaque import opaque_key
 from modelcheck.engines.python.tier.graph.tables import Row, Table
-from modelcheck.engines.python.tier.heap import EVERY_ORDER, NO_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state.frames import CapturedLocal
+from modelcheck.engines.python.tier.state.heap import EVERY_ORDER, NO_ORDER, Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import Place
 from modelcheck.runtime import structure

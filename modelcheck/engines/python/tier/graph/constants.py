@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 
-from modelcheck.engines.python.tier.heap import EVERY_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state.heap import EVERY_ORDER, Heap, Node
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.lang.defaults import parts_to_copy
 from modelcheck.lang.order import class_of

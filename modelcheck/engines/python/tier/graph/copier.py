@@ -30,16 +30,16 @@ from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Final
 
 from modelcheck.engines.python.state_proxies import component_at
-from modelcheck.engines.python.tier import errors
-from modelcheck.engines.python.tier.addresses import refuse_stored_address
 from modelcheck.engines.python.tier.graph.codec import GraphCodec
 from modelcheck.engines.python.tier.graph.constants import Constants
 from modelcheck.engines.python.tier.graph.natives import LOCKS
 from modelcheck.engines.python.tier.graph.numbering import Numbering, SharedNamespace
 from modelcheck.engines.python.tier.graph.places import Places
 from modelcheck.engines.python.tier.graph.tables import GraphBuilder, Table
-from modelcheck.engines.python.tier.heap import Heap
-from modelcheck.engines.python.tier.layouts import Layout, Slot
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.addresses import refuse_stored_address
+from modelcheck.engines.python.tier.state.heap import Heap
+from modelcheck.engines.python.tier.state.layouts import Layout, Slot
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import is_a

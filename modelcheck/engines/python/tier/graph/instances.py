@@ -35,7 +35,6 @@ from operator import attrgetter
 from typing import Final
 
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
-from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.graph import queries
 from modelcheck.engines.python.tier.graph.copier import GraphCopier
 from modelcheck.engines.python.tier.graph.labels import OptionLabels
@@ -43,8 +42,9 @@ from modelcheck.engines.python.tier.graph.numbering import Numbering
 from modelcheck.engines.python.tier.graph.places import Places
 from modelcheck.engines.python.tier.graph.state_checks import StateChecker
 from modelcheck.engines.python.tier.graph.tables import Table
-from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances, zero_keys
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import ABSENT, Node
 from modelcheck.ir.values import Value
 from modelcheck.lang.order import Place, class_of
 from modelcheck.runtime import structure

@@ -24,13 +24,13 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
-from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.graph import queries
 from modelcheck.engines.python.tier.graph.copier import GraphCopier
 from modelcheck.engines.python.tier.graph.numbering import Numbering
 from modelcheck.engines.python.tier.graph.places import Places
 from modelcheck.engines.python.tier.graph.tables import Table
-from modelcheck.engines.python.tier.heap import NO_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import NO_ORDER, Heap, Node
 from modelcheck.ir.values import Value
 from modelcheck.runtime.structure import PyObject
 

@@ -20,7 +20,7 @@ from types import FunctionType, MethodType
 from typing import TypeAlias
 
 from modelcheck.engines.python.tier.graph.tables import Row
-from modelcheck.engines.python.tier.heap import Heap, compound_value
+from modelcheck.engines.python.tier.state.heap import Heap, compound_value
 from modelcheck.ir.values import Atom, Value, format_value
 
 _Edge: TypeAlias = tuple[int, int]

@@ -21,11 +21,11 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Final
 
-from modelcheck.engines.python.tier import errors
 from modelcheck.engines.python.tier.graph.copier import REPLAY_INPUTS_HINT, GraphCopier
 from modelcheck.engines.python.tier.graph.natives import WEAK_REFERENCES
 from modelcheck.engines.python.tier.graph.tables import Reference, Table, object_numbers
-from modelcheck.engines.python.tier.heap import Heap
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.heap import Heap
 
 MAX_OBJECTS: Final = 100_000
 """The most objects in one state.  Each run copies them all."""

@@ -39,7 +39,7 @@ from types import (
 )
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier.heap import Heap
+from modelcheck.engines.python.tier.state.heap import Heap
 from modelcheck.lang import Map
 from modelcheck.lang.order import is_a
 from modelcheck.runtime import structure

@@ -23,7 +23,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, NoReturn
 
-from modelcheck.engines.python.tier.errors import CopiedMembers, GlobalMutation, Unfreezable
+from modelcheck.engines.python.tier.state.errors import CopiedMembers, GlobalMutation, Unfreezable
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.order import class_of

@@ -41,7 +41,7 @@ from itertools import filterfalse
 from types import CodeType, FunctionType
 from typing import NamedTuple, TypeAlias
 
-from modelcheck.engines.python.tier.errors import Unfreezable, UnsupportedValue
+from modelcheck.engines.python.tier.state.errors import Unfreezable, UnsupportedValue
 from modelcheck.engines.python.tier.watching.late_imports import ImportHook, RegisteringModules
 from modelcheck.engines.python.tier.watching.library_versions import VersionedCopies
 from modelcheck.engines.python.tier.watching.mask_tracer import ListMaskTracer, MaskTracer

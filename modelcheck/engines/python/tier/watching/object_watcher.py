@@ -38,7 +38,7 @@ from random import SystemRandom
 from types import CellType, CodeType, FunctionType, MappingProxyType, SimpleNamespace
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier.errors import Unfreezable
+from modelcheck.engines.python.tier.state.errors import Unfreezable
 from modelcheck.engines.python.tier.watching.counter_views import CountProgress
 from modelcheck.engines.python.tier.watching.module_kinds import (
     INERT_PACKAGES,

@@ -20,7 +20,7 @@ from itertools import repeat
 from types import CellType, FrameType, FunctionType, ModuleType
 from typing import Final, NamedTuple
 
-from modelcheck.engines.python.tier.errors import GlobalMutation
+from modelcheck.engines.python.tier.state.errors import GlobalMutation
 from modelcheck.engines.python.tier.watching.object_watcher import variables
 from modelcheck.engines.python.tier.watching.shallow_copies import Site
 from modelcheck.runtime.structure import PyObject

@@ -8,7 +8,7 @@ import pytest
 from support.python_tier import check, declared_program, depths, rejection, spec_with
 
 from modelcheck.engines.options import Options
-from modelcheck.engines.python.tier import aliasing
+from modelcheck.engines.python.tier.state import aliasing
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.runner.drivers.python import explore

@@ -14,7 +14,7 @@ from support.python_tier import PRELUDE, check, declared_program, depths, spec_w
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.tier import runs, steps, system
-from modelcheck.engines.python.tier.bindings import Callee
+from modelcheck.engines.python.tier.memo.bindings import Callee
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.notes import slowdowns_json
 from modelcheck.runner.drivers import python

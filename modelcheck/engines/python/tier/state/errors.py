@@ -16,8 +16,8 @@ import sys
 from collections.abc import Iterator, MappingView
 from typing import Final
 
-from modelcheck.engines.python.tier.frames import CapturedLocal
-from modelcheck.engines.python.tier.heap import Heap, Node
+from modelcheck.engines.python.tier.state.frames import CapturedLocal
+from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime import structure

@@ -18,7 +18,7 @@ more, its *suffix*, if it has shared objects or a mirror.  The *choices* of a tr
 results of its `oneof` calls.
 
 Below, `forward` has the transitions in canonical set order, and `backward` those in reverse order.
-The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
+The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py` and
 `tests/verdicts/test_python_tier.py`.
 """
 

@@ -18,7 +18,7 @@ number that `heap.py` has given it.  Every other outline gets a negative number.
 
 Nothing here depends on a run.  It is always safe for an outline to be the whole value, which only
 costs hits.  It is unsound to allow a class whose attributes can be read without `__getattribute__`.
-The tests are in `tests/unit/engines/python/tier/test_attributes.py`.
+The tests are in `tests/unit/engines/python/tier/state/test_attributes.py`.
 """
 
 from __future__ import annotations
@@ -28,8 +28,8 @@ from functools import cache, partial
 from inspect import isdatadescriptor
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier.entries import memoised
-from modelcheck.engines.python.tier.heap import Heap, Node
+from modelcheck.engines.python.tier.state.entries import memoised
+from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.runtime.description import SpecDescription
 from modelcheck.runtime.structure import Shape, decompose, is_generated

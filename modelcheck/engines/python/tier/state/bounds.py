@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from modelcheck.bounds import BoundsChecker
-from modelcheck.engines.python.tier.heap import Heap, Node
+from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.runtime.description import TypeHint
 
 _ARITIES: Final[dict[type, int]] = {list: 1, set: 1, frozenset: 1, deque: 1, dict: 2, Counter: 2}

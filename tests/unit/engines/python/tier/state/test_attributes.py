@@ -14,8 +14,8 @@ from support.python_tier import check, declared_program, depths, rejection, spec
 
 from modelcheck.engines.model import target_states
 from modelcheck.engines.python.tier import claims
-from modelcheck.engines.python.tier.attributes import AttributeRecorder
-from modelcheck.engines.python.tier.bindings import Callee, ReadCache
+from modelcheck.engines.python.tier.memo.bindings import Callee, ReadCache
+from modelcheck.engines.python.tier.state.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.lang.intrinsics import current_run

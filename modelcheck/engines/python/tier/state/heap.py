@@ -34,8 +34,8 @@ from operator import attrgetter, call
 from types import CodeType, FunctionType, MethodType
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier.frames import CapturedLocal, ProcessFrames
-from modelcheck.engines.python.tier.set_layouts import SetLayouts
+from modelcheck.engines.python.tier.state.frames import CapturedLocal, ProcessFrames
+from modelcheck.engines.python.tier.state.set_layouts import SetLayouts
 from modelcheck.ir.values import (
     Atom,
     BagValue,

@@ -28,9 +28,9 @@ from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.entries import Table, memoised
-from modelcheck.engines.python.tier.heap import NO_ORDER, Heap, Node
-from modelcheck.engines.python.tier.layouts import Slot
+from modelcheck.engines.python.tier.state.entries import Table, memoised
+from modelcheck.engines.python.tier.state.heap import NO_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state.layouts import Slot
 from modelcheck.runtime.structure import Shape
 
 Path: TypeAlias = tuple[int, ...]

@@ -21,8 +21,8 @@ from collections.abc import Iterator
 from functools import cached_property
 
 from modelcheck.engines.python import state_proxies
-from modelcheck.engines.python.tier.errors import Unfreezable
-from modelcheck.engines.python.tier.heap import ABSENT, NO_ORDER, Node
+from modelcheck.engines.python.tier.state.errors import Unfreezable
+from modelcheck.engines.python.tier.state.heap import ABSENT, NO_ORDER, Node
 from modelcheck.lang.order import class_of
 from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
 from modelcheck.runtime.slow_modes import SlowMode

@@ -9,7 +9,7 @@ named.  A condition that reads the whole state is too costly for that, so `runs.
 Nothing here decides whether a spec is rejected.  The class of a diagnostic does matter, since the
 runner may answer some by starting again with states that are object graphs.
 
-The tests are in `tests/unit/engines/python/tier/test_rejections.py`.
+The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py`.
 """
 
 from __future__ import annotations
@@ -20,13 +20,15 @@ from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier import choices, comparison, errors
-from modelcheck.engines.python.tier.addresses import (
+from modelcheck.engines.python.tier import choices
+from modelcheck.engines.python.tier.audit import comparison
+from modelcheck.engines.python.tier.instances import PythonTierInstances
+from modelcheck.engines.python.tier.memo.bindings import Callee
+from modelcheck.engines.python.tier.state import errors
+from modelcheck.engines.python.tier.state.addresses import (
     held_classes,
     set_paths,
 )
-from modelcheck.engines.python.tier.bindings import Callee
-from modelcheck.engines.python.tier.instances import PythonTierInstances
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span

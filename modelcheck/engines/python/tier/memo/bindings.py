@@ -35,9 +35,9 @@ from typing import Final, Generic, Literal, TypeAlias, TypeVar
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import Arguments, DomainError
 from modelcheck.engines.python.tier.choices import CHECKER_EXCEPTIONS, Offer, Options
-from modelcheck.engines.python.tier.entries import Probe, fields_of
-from modelcheck.engines.python.tier.heap import Node
-from modelcheck.engines.python.tier.views import Edits, Writes
+from modelcheck.engines.python.tier.memo.views import Edits, Writes
+from modelcheck.engines.python.tier.state.entries import Probe, fields_of
+from modelcheck.engines.python.tier.state.heap import Node
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.values import format_value
 from modelcheck.lang import Disabled

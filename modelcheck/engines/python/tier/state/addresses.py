@@ -26,7 +26,7 @@ from collections.abc import Container, Iterable, Iterator
 from contextlib import suppress
 from typing import TypeAlias
 
-from modelcheck.engines.python.tier.errors import Unfreezable
+from modelcheck.engines.python.tier.state.errors import Unfreezable
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key

@@ -22,8 +22,9 @@ and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps
 `AttributeRecorder` thaws and records, and every probe goes through its `_ask`.  `_TemplateBuilder`
 describes the changes.
 
-`tests/unit/engines/python/tier/test_attributes.py` compares generated specs with plain runs, and
-its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost probe.
+`tests/unit/engines/python/tier/state/test_attributes.py` compares generated specs with plain runs,
+and its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost
+probe.
 """
 
 from __future__ import annotations
@@ -32,9 +33,9 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache, lru_cache, partial
 from typing import Final, NamedTuple, TypeAlias
 
-from modelcheck.engines.python.tier.entries import Probe, Table, memoised
-from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
-from modelcheck.engines.python.tier.outlines import (
+from modelcheck.engines.python.tier.state.entries import Probe, Table, memoised
+from modelcheck.engines.python.tier.state.heap import ABSENT, Heap, Node
+from modelcheck.engines.python.tier.state.outlines import (
     CONTAINERS,
     MAX_DEPTH,
     LazyClasses,

@@ -27,7 +27,7 @@ from math import isnan
 from types import WrapperDescriptorType
 from typing import Final, Generic, TypeAlias, TypeVar
 
-from modelcheck.engines.python.tier.heap import ABSENT, Heap, Node
+from modelcheck.engines.python.tier.state.heap import ABSENT, Heap, Node
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, is_generated
 

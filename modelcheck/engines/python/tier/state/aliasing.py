@@ -22,7 +22,7 @@ object.  Unless the node is a leaf, `heap.parts[node]` is its shape and its chil
 items, or for a mapping all keys and then all values, and last the attributes in `shape.names`.
 An *order mask* says which dicts within an object keep their order; the others are stored sorted.
 
-The tests are in `tests/unit/engines/python/tier/test_rejections.py` and
+The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py` and
 `tests/verdicts/test_saved_locals.py`.
 """
 
@@ -33,9 +33,15 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MethodType
 from typing import NamedTuple, TypeAlias
 
-from modelcheck.engines.python.tier.entries import Entries
-from modelcheck.engines.python.tier.heap import EVERY_ORDER, NO_ORDER, Heap, Node
-from modelcheck.engines.python.tier.suffixes import Alias, Path, Pattern, Suffix, has_tied_members
+from modelcheck.engines.python.tier.state.entries import Entries
+from modelcheck.engines.python.tier.state.heap import EVERY_ORDER, NO_ORDER, Heap, Node
+from modelcheck.engines.python.tier.state.suffixes import (
+    Alias,
+    Path,
+    Pattern,
+    Suffix,
+    has_tied_members,
+)
 from modelcheck.ir.values import format_value, written_name
 from modelcheck.runtime.structure import PyObject, compose
 

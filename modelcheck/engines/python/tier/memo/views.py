@@ -25,11 +25,11 @@ from types import GeneratorType
 from typing import Final, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.attributes import Template
-from modelcheck.engines.python.tier.entries import Edit, Operation, Table, memoised
-from modelcheck.engines.python.tier.heap import ABSENT, Node
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.engines.python.tier.layouts import Slot
+from modelcheck.engines.python.tier.state.attributes import Template
+from modelcheck.engines.python.tier.state.entries import Edit, Operation, Table, memoised
+from modelcheck.engines.python.tier.state.heap import ABSENT, Node
+from modelcheck.engines.python.tier.state.layouts import Slot
 from modelcheck.runtime.control import StepControl
 from modelcheck.runtime.structure import PyObject
 

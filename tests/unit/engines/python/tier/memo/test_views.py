@@ -9,9 +9,9 @@ import pytest
 from support.oracles.view_comparison import compare_views
 from support.python_tier import check, declared_program, depths, rejection, spec_with
 
-from modelcheck.engines.python.tier import bindings, views
-from modelcheck.engines.python.tier.bindings import Callee
-from modelcheck.engines.python.tier.entries import Operation
+from modelcheck.engines.python.tier.memo import bindings, views
+from modelcheck.engines.python.tier.memo.bindings import Callee
+from modelcheck.engines.python.tier.state.entries import Operation
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.source.diagnostic import SpecError
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable
 
-from modelcheck.engines.python.tier.heap import Heap
+from modelcheck.engines.python.tier.state.heap import Heap
 from modelcheck.lang.order import Place
 from modelcheck.runtime.structure import PyObject, UnsupportedObject, leaf_key
 

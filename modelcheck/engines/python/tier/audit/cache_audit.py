@@ -38,8 +38,9 @@ from contextlib import AbstractContextManager
 from dataclasses import replace
 from typing import Final, TypeAlias
 
-from modelcheck.engines.python.tier import choices, errors
+from modelcheck.engines.python.tier import choices
 from modelcheck.engines.python.tier.instances import PythonTierInstances
+from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.watching.library_versions import ORIGINAL, Version
 from modelcheck.engines.python.tier.watching.patch_hints import REPLACE_FUNCTION, with_patch_hint
 from modelcheck.engines.python.tier.watching.shallow_copies import Site, StatisticRead

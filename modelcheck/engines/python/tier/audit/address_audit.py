@@ -18,10 +18,10 @@ from random import Random
 from typing import Final, TypeAlias
 
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.engines.python.tier.addresses import sets_ordered_by_address
-from modelcheck.engines.python.tier.bindings import Callee
-from modelcheck.engines.python.tier.errors import SetOrderDependence
 from modelcheck.engines.python.tier.instances import PythonTierInstances
+from modelcheck.engines.python.tier.memo.bindings import Callee
+from modelcheck.engines.python.tier.state.addresses import sets_ordered_by_address
+from modelcheck.engines.python.tier.state.errors import SetOrderDependence
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
 
