@@ -26,7 +26,7 @@ from dataclasses import replace
 
 from modelcheck.compiler.options import CompileOptions
 from modelcheck.loader.syntax.parser import parse
-from modelcheck.proofs.parametric.dependency_analysis import transitive_dependencies
+from modelcheck.proofs.parametric.dependent_names import transitive_dependencies
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 
 

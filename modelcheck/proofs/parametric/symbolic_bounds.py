@@ -57,12 +57,8 @@ from modelcheck.proofs.parametric.class_annotations import (
     field_annotations,
     record_annotations,
 )
-from modelcheck.proofs.parametric.dependency_analysis import (
-    Dependencies,
-    evaluate_in,
-    format_names,
-    synthetic_literal,
-)
+from modelcheck.proofs.parametric.constant_expressions import synthetic_literal
+from modelcheck.proofs.parametric.dependency_analysis import Dependencies, evaluate_in, format_names
 from modelcheck.source.frozen import frozen
 
 _Side: TypeAlias = Literal["low", "high"]

@@ -32,7 +32,7 @@ from modelcheck.proofs.first_order.signature import sort_size_constant
 from modelcheck.proofs.first_order.values import SymbolicInt
 from modelcheck.proofs.first_order.verification_conditions import VerificationConditions
 from modelcheck.proofs.induction.k_induction import EVALUATION
-from modelcheck.proofs.parametric.dependency_analysis import transitive_dependencies
+from modelcheck.proofs.parametric.dependent_names import transitive_dependencies
 from modelcheck.proofs.parametric.model_sizes import quotas
 from modelcheck.proofs.parametric.symbolic_parameters import sorts_among
 from modelcheck.proofs.prove.assumptions.assumption_analysis import assumption_source
