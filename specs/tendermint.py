@@ -306,6 +306,11 @@ class WithoutValidValue(Tendermint):
     Amoussou-Guenou, A. Del Pozzo, M. Potop-Butucaru and S. Tucci-Piergiovanni, "Correctness and
     fairness of Tendermint-core blockchains", arXiv:1805.08429, and the schedule for four processes
     in github.com/tendermint/tendermint/issues/7900.
+
+    The counterexample is a lasso that repeats with every round number 4 higher. Two processes are
+    locked on different values. When one proposes, the other rejects, because its own lock is more
+    recent. The traitor then completes the quorum of prevotes for the proposer alone, which renews
+    the proposer's lock, and the roles are swapped.
     """
 
     def polka_to_propose(self, p: Process) -> Polka | None:
