@@ -319,7 +319,15 @@ def retry_larger(
     load: Callable[[Counts], LoadedLog],
     search: Callable[[LoadedLog], tuple[list[SearchResult], bool]],
 ) -> Retry | None:
-    """Search with elements that the log does not name; `None` if no such sizes can be loaded."""
+    """Search with elements that the log does not name; `None` if no such sizes can be loaded.
+
+    This confirms `differs` and `violated`.  A sort gets the spec's own size if that is larger, or
+    one more element if an event or a hidden action leaves one of them open, even within a record.
+    An `Ordered` sort that the log names, and a size from `-p`, stay as they are.
+
+    If the spec's own sizes explain the log, it conforms.  If more events are explained in any other
+    way, or if this search does not finish, the verdict is inconclusive.
+    """
     if not loaded.larger_sizes:
         return None
     try:

@@ -86,7 +86,35 @@ _REPLACE_LOG: Final[dict[str, tuple[BroadcastPromise, ...]]] = {
 class BroadcastHistory(History, Generic[P, M]):
     """Records `broadcast` and `deliver` events, and claims the guarantees in `promises`.
 
-    Messages must be immutable and distinct. A field exists only if a promise needs it.
+    Messages must be immutable and distinct: broadcasting an equal message twice is an evaluation
+    error.  A field exists only if a promise needs it.
+
+    A message *may have caused* another if the sender of the second had broadcast or delivered it
+    before, or if a chain of such messages leads from the first to the second.
+
+    `validity` is that of best-effort broadcast.  Reliable broadcast asks only the sender to
+    deliver, which is equivalent given `agreement`.  `validity` and `validity_when_quiet` also cover
+    what a client submits.
+
+    `pairwise_total_order` is the book's total order, and `total_order` is stronger.  `total_order`
+    implies `global_order`, so `mc classify` checks `global_order` only for multicast.  If a message
+    is delivered repeatedly, `total_order` looks at its first two deliveries, and the other orders
+    at the first.
+
+    The cover `some_delivery` fails a spec that never delivers.  `validity` and the FIFO and causal
+    orders add `some_broadcast`.  For those orders, the delivered message must have been broadcast.
+
+    `mc check` keeps each process's deliveries in the list `log`.  `mc prove` replaces it by an
+    equivalent relation with `--for-all` over sorts, with `--find`, and if the spec calls
+    `has_delivered`, `has_duplicate` or `delivered_before`.  JSON reports and certificates show that
+    as the parameter `History.order=relation`.  In a counterexample to induction,
+    `delivery_pairs[p]` has `(a, b)` if `p` delivered `a` before `b`, and `redelivery_pairs` orders
+    second deliveries.  A violation is replayed on the list before it is reported.
+
+    A spec keeps the list, and can be proved only at a fixed size, if it reads or redeclares `log`,
+    or if its code depends on the form.  The same goes for a subclass that overrides anything but
+    `__init__`, an event, a claim, a method for lemmas, `has_claim`, `is_promised`, or `has_field`
+    for its own fields.
     """
 
     processes: Elements[P]
@@ -261,31 +289,47 @@ class BroadcastHistory(History, Generic[P, M]):
         return self._was_broadcast(message)
 
     def was_broadcast_by(self, process: P, message: M) -> bool:
-        """Return whether `process` has broadcast `message`."""
+        """Return whether `process` has broadcast `message`.
+
+        Needs a FIFO order, `causal_order`, `validity` or `validity_when_quiet`.
+        """
         if not self.has_field("sent"):
             fail("senders are not recorded: promise `fifo_order`, `causal_order` or `validity`")
         return message in self.sent[process]
 
     def sender(self, message: M) -> P:
-        """Return the process that has broadcast `message`; it is an error if none has."""
+        """Return the process that has broadcast `message`; it is an error if none has.
+
+        Needs a FIFO order, `causal_order`, `validity` or `validity_when_quiet`.
+        """
         if not self.has_field("sent"):
             fail("senders are not recorded: promise `fifo_order`, `causal_order` or `validity`")
         return the({p for p in self.processes if message in self.sent[p]})
 
     def broadcast_before(self, first: M, second: M) -> bool:
-        """Return whether one sender has broadcast `first` and then `second`."""
+        """Return whether one sender has broadcast `first` and then `second`.
+
+        Needs `fifo_order` or `fifo_with_gaps`.
+        """
         if not self.has_field("sent_before"):
             fail("`broadcast_before` needs the promise `fifo_order`")
         return second in self.sent_before and first in self.sent_before[second]
 
     def may_have_caused(self, first: M, second: M) -> bool:
-        """Return whether the sender of `second` had broadcast or delivered `first` before."""
+        """Return whether the sender of `second` had broadcast or delivered `first` before.
+
+        Needs `causal_order`.  It includes chains of messages as long as that holds, and in
+        multicast always.
+        """
         if not self.has_field("causes"):
             fail("`may_have_caused` needs the promise `causal_order`")
         return second in self.causes and first in self.causes[second]
 
     def has_delivered(self, process: P, message: M) -> bool:
-        """Return whether `process` has delivered `message`."""
+        """Return whether `process` has delivered `message`.
+
+        Needs any promise but `no_creation`.
+        """
         if self.has_field("delivered"):
             return message in self.delivered[process]
         if not self.has_field("log"):
@@ -293,7 +337,10 @@ class BroadcastHistory(History, Generic[P, M]):
         return message in self.log[process]
 
     def has_duplicate(self, process: P) -> bool:
-        """Return whether `process` has delivered some message twice."""
+        """Return whether `process` has delivered some message twice.
+
+        Needs `no_duplication` or `total_order`.
+        """
         if self.has_field("duplicated_at"):
             return process in self.duplicated_at
         if not self.has_claim("total_order"):
@@ -301,7 +348,10 @@ class BroadcastHistory(History, Generic[P, M]):
         return any(self.log[process].count(m) > 1 for m in self.log[process])
 
     def delivered_before(self, process: P, first: M, second: M) -> bool:
-        """Return whether `process` has delivered both messages, and `first` earlier."""
+        """Return whether `process` has delivered both messages, and `first` earlier.
+
+        Needs a total order, `global_order` or `fifo_with_gaps`.
+        """
         if self.has_field("delivery_pairs"):
             return self._is_delivery_pair(process, first, second)
         if not self.has_field("log"):

@@ -53,8 +53,14 @@ def _is_loyal() -> bool:
 class ByzantineBroadcastHistory(History, Generic[P, M]):
     """Records `broadcast` and `deliver` events in which a delivery names its claimed sender.
 
-    A sender has one broadcast for each `instance`.  The sender `None` is outside `processes`.  A
-    faulty process need not record its events, and no guarantee binds it.
+    A sender has one broadcast for each integer `instance`, so messages may repeat.  A faulty
+    process need not record its events, and no guarantee binds it.
+
+    A model may leave its one sender out of `processes`.  The sender is then `None`, and
+    `is_outsider_correct()` says whether it is correct.
+
+    In a proof for all sizes, `consistency` reads the field `conflicting_pairs`, which has the
+    processes that disagree.
     """
 
     processes: Elements[P]
@@ -146,7 +152,10 @@ class ByzantineBroadcastHistory(History, Generic[P, M]):
     # The vocabulary for lemmas.  The guarantees do not call it, since a subclass may override it.
 
     def was_broadcast(self, sender: P | None, message: M, instance: int = 0) -> bool:
-        """Return whether `sender` has broadcast `message` in this instance."""
+        """Return whether `sender` has broadcast `message` in this instance.
+
+        Needs `integrity`, `validity` or `validity_when_quiet`.
+        """
         if not self.has_field("sent"):
             fail("`was_broadcast` needs the promise `integrity` or `validity`")
         return (sender, instance, message) in self.sent
@@ -154,7 +163,10 @@ class ByzantineBroadcastHistory(History, Generic[P, M]):
     def has_delivered(
         self, process: P, message: M, sender: P | None, instance: int | None = None
     ) -> bool:
-        """Return whether `process` has delivered `message`, by default in any instance."""
+        """Return whether `process` has delivered `message`, by default in any instance.
+
+        Needs any promise but `integrity`.
+        """
         if not self.has_field("delivered"):
             fail("`has_delivered` needs a promise about deliveries, such as `consistency`")
         return any(

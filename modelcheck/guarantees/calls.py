@@ -33,8 +33,36 @@ _NEEDED_BY: Final[dict[str, CallGuarantee]] = {
 class CallHistory(History, Generic[P, S]):
     """Records `call` and `respond` events, and claims that a sequential object explains them.
 
-    A process has at most one pending call. It may or may not have taken effect. A field exists
-    only if a promise needs it.
+    After every event, some order of the calls must be *legal*: made on a new instance of the class
+    `sequential`, they return the recorded results.  The order has every completed call, and any of
+    the pending ones.  So the call of a crashed process may or may not take effect, and there is no
+    `is_correct`.  A process has at most one pending call.  The covers are `some_call` and
+    `some_response`.
+
+    `linearizable` (Herlihy and Wing) puts each call after all that returned before it started.  It
+    stores no completed calls, so a protocol can make any number of them if the object has finitely
+    many states.
+
+    `sequentially_consistent` stores every call, so their number needs a bound.  It is checked for
+    every prefix, which is stricter than Lamport's definition: a later call cannot explain an
+    earlier one.  `mc classify` checks it only if linearizability, which implies it, is violated.
+
+    **The sequential class** is a dataclass or a plain class whose constructor needs no arguments.
+    A method may be tried in any state that some order reaches, and an exception is an evaluation
+    error.  So start a blocking method with `require`.  Results are compared by value, and lists,
+    deques and tuples with the same items are equal.  Fields must not share a mutable object.
+
+    The methods and the constructor may use `oneof`, and an order is then legal if *some* choices
+    give the results.  A write that may be lost is `self.value = oneof((self.value, value))`.  Any
+    other nondeterminism is an error, such as `random` or a dependence on the order of a plain dict.
+    Only two orders of a dict are tried, so such a dependence can be missed.
+
+    The spec is compiled if all of this is true:
+
+    - The fields are immutable, or are lists, sets, dicts or unbounded deques of immutable values.
+    - The public methods annotate their results, and their parameters, which are immutable.
+    - `require` comes first in a method, and the class makes no choice.
+    - `call` names its method directly.
     """
 
     processes: Elements[P]

@@ -41,6 +41,8 @@ class ConsensusHistory(History, Generic[P, V]):
     """Records `propose` and `decide` events, and claims the guarantees in `promises`.
 
     Values must be immutable. A field exists only if a promise needs it.
+
+    The cover `some_decision` fails a spec that never decides.
     """
 
     processes: Elements[P]
@@ -123,13 +125,19 @@ class ConsensusHistory(History, Generic[P, V]):
     # The vocabulary for lemmas.  The guarantees do not call it, since a subclass may override it.
 
     def was_proposed(self, value: V) -> bool:
-        """Return whether `value` was proposed or submitted."""
+        """Return whether `value` was proposed or submitted.
+
+        Needs `validity`.
+        """
         if not self.has_field("proposed"):
             fail("`was_proposed` needs the promise `validity`")
         return value in self.proposed
 
     def has_decided(self, process: P) -> bool:
-        """Return whether `process` has decided."""
+        """Return whether `process` has decided.
+
+        Needs any promise but `validity`.
+        """
         if self.has_field("deciders"):
             return process in self.deciders
         if not self.has_field("decided"):
@@ -137,7 +145,10 @@ class ConsensusHistory(History, Generic[P, V]):
         return any(True for _ in self.decided[process])
 
     def has_decided_value(self, process: P, value: V) -> bool:
-        """Return whether `process` has decided `value`."""
+        """Return whether `process` has decided `value`.
+
+        Needs `agreement` or `uniform_agreement`.
+        """
         if not self.has_field("decided"):
             fail("`has_decided_value` needs the promise `agreement` or `uniform_agreement`")
         return value in self.decided[process]

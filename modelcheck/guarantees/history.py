@@ -59,7 +59,65 @@ def never_fails(_process: object) -> bool:
 
 
 class History(Component):
-    """A component whose fields are all ghosts, and whose claims are the promised guarantees."""
+    """A component whose fields are all ghosts, and whose claims are the promised guarantees.
+
+    The constructors take these arguments, where their signatures show them:
+
+    - `processes` is a sort, or a constant collection such as `range(3)` or `["ann", "bob"]`.
+    - `promises` is a constant tuple, list or set of names, which may depend on parameters.  Type
+      checkers and `mc` reject a misspelt one, and `mc check` notes if there is none.
+    - `is_correct(p)` returns whether `p` has not failed so far.  By default nobody fails.
+    - `recovers=True` selects the crash-recovery model, which is described below.
+    - `open_group=True` lets clients outside `processes` submit messages.  A client is any immutable
+      value, and never fails or delivers.
+    - `is_quiet()` returns whether no message for a correct process is in transit, and none waits to
+      be relayed or delivered.
+
+    A history may be a field's default.  One whose arguments use `self` belongs in `@init`.  A spec
+    or a component may have several, and a subclass may add one.  Only type checkers need the
+    annotation.
+
+    Messages and values must be immutable, and may depend on the spec's ghosts.  An event of an
+    unknown process is an evaluation error.  A history stores only what its promises need, and keeps
+    symmetry reduction.  So a method for lemmas is an evaluation error without one of the promises
+    that it needs.  These methods mean the same in `mc check` and in a proof.
+
+    **Invariants and liveness.**  The "eventually" guarantees are temporal claims, which need
+    fairness.  A `..._when_quiet` promise is the safety half of one: once `is_quiet()` is true,
+    everything that is due has been delivered.  It needs no fairness, and does not show that the
+    protocol ever becomes quiet.  Only `promises` switches it on, not `History.promises` or
+    `mc classify`.
+
+    **Crashes.**  A *correct* process never fails, but `is_correct` knows only the current state.  A
+    temporal claim applies to the processes for which it is true throughout the behaviour.  An
+    invariant about correct processes applies to those for which it is true now, and so excuses a
+    process from the step in which it crashes.  That equals the book's definition if a failed
+    process stays failed, and no fairness condition forces a failure.  Otherwise it is stricter,
+    never weaker.
+
+    **Recovery.**  With `recovers=True`, `is_correct(p)` says whether `p` is up, and a process is
+    correct if it eventually stays up (section 2.2.4 of the book).  It must then deliver or decide,
+    whatever it missed.  The invariants excuse it only while it is down.  `validity` still binds
+    only a sender that never crashes, as in the book's logged broadcast, while `validity_when_quiet`
+    binds every sender that is up.  Record a delivery once, even if the process finds it again in
+    stable storage.
+
+    Once a process recovers, a state no longer shows whether it has ever failed.  The `validity` of
+    a broadcast, and every "eventually" guarantee without `recovers=True`, then needs the search for
+    lassos.  So it cannot hold with `--store` or `--cluster`.
+
+    **Guarantees that are not promised.**  In any command, `-p History.promises=VALUE` makes every
+    history promise more, and a saved trace remembers it.  That also adds states, and covers such as
+    `some_failure`.  The values are:
+
+    - `all`: every guarantee but `uniform_total_order` and `fifo_with_gaps`.  Only multicast gets
+      `global_order`.
+    - `finite`: the same without `sequentially_consistent`, which makes a model infinite if its
+      calls never end.
+    - `extended`: `finite` and `uniform_total_order`.
+    - `classify`: `extended` and `fifo_with_gaps`.  It may grow with each release, so do not use it
+      for a store.
+    """
 
     promises: Collection[str]
 

@@ -9,7 +9,17 @@ from modelcheck.lang import Formula, Ghost, fail, invariant, temporal
 
 
 class MulticastHistory(BroadcastHistory[P, M]):
-    """A `BroadcastHistory` whose messages can have destinations, which alone must deliver them."""
+    """A `BroadcastHistory` whose messages can have destinations, which alone must deliver them.
+
+    It has the promises of broadcast, relative to the destinations (Défago, Schiper and Urbán, ACM
+    Computing Surveys 36(4), 2004).  `destinations` is a collection, such as `{p, q}`.
+
+    - Only a destination may deliver a message (`no_creation`), and only a correct destination must.
+    - FIFO and causal order bind a process to the earlier messages that are for it.  A chain of
+      causes may pass through messages for others.
+    - The pairwise orders do not imply `global_order`: three processes can each deliver two of three
+      messages in a cycle.
+    """
 
     destinations: Ghost[dict[M, frozenset[P]]] = {}  # noqa: RUF012  # copied for each instance
     """A message that has none here is for every process."""

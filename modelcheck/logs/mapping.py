@@ -35,7 +35,12 @@ class Alternative(NamedTuple):
 
 
 class Step(Generic[_S_contra]):
-    """What the spec must do to explain an event.  Create one with `step` or `sees`."""
+    """What the spec must do to explain an event.  Create one with `step` or `sees`.
+
+    A *location* is a function of the state, such as `lambda s: s.finished[who]`.  It must not
+    change the state, or depend on the order of a set or a dict.  It may call the `at` and `local`
+    of a `@process`.
+    """
 
     __slots__ = ("alternatives",)
 
@@ -50,7 +55,10 @@ class Step(Generic[_S_contra]):
     def appends(
         self: Step[_S], location: Callable[[_S], Sequence[_T]], items: Iterable[_T]
     ) -> Step[_S]:
-        """Return this step, which must append exactly `items` to the list at `location`."""
+        """Return this step, which must append exactly `items` to the list at `location`.
+
+        A list that does not exist yet counts as empty.
+        """
         if items is ANY:
             return self
         return self._observing(Observation(location, [*items], is_suffix=True))
@@ -83,7 +91,15 @@ def step(action: ProcessHandle, /) -> Step[Any]: ...
 @overload
 def step(action: str, /, *arguments: object, **keywords: object) -> Step[Any]: ...
 def step(action: Action, /, *arguments: object, **keywords: object) -> Step[Any]:
-    """Return a step of `action`.  Write `ANY` for an argument that was not logged."""
+    """Return a step of `action`.  Write `ANY` for an argument that was not logged.
+
+    `ANY` may also be an item of a record, a tuple or a list, but not of a set or a dict.
+
+    - `step(Spec.action, a, b)` is a step of an action.  Type checkers verify the arguments.
+    - `step("links.receive", a, b, m)` is a step of a component's action.
+    - `step("increment.swap", t)` is the step of a `@process` from one label, and
+      `step(Spec.increment, t)` from any.
+    """
     return Step([Alternative(action, arguments, keywords, (), ANY)])
 
 
@@ -94,7 +110,15 @@ def sees(location: Callable[[_S], _T], value: _T) -> Step[_S]:
 
 
 class Log(Generic[_S]):
-    """How the logs of an implementation map to a spec.  A mapping file creates exactly one."""
+    """How the logs of an implementation map to a spec.  A mapping file creates exactly one.
+
+    `--map FILE` names that file.  It imports the spec by its file's name, from any folder, and is
+    executed twice: before and after the spec is loaded at the log's sizes.  An event without a
+    function is still mapped by name.
+
+    For `mc classify`, write `Log()`.  The steps are then `"broadcast"`, `"deliver"`, `"propose"`
+    and `"decide"`, whose parameters are the keys of those events.
+    """
 
     def __init__(
         self,
@@ -112,11 +136,17 @@ class Log(Generic[_S]):
     ) -> None:
         """Declare a mapping to `spec`, or to a sequential class; `mc classify` needs neither.
 
-        `hidden` actions may happen at any time without being logged, and the events in `ignore` are
-        not steps.  `order` places a sort's identifiers.  Entries that differ in the key `split`
-        are checked separately.  The other keys hold an entry's event, process and time.  With
-        `process_by_file`, the process is the file's name.  With `strict_fail`, Jepsen's `:fail`
-        without an error says that a Boolean operation returned false.
+        - `hidden` actions may happen at any time without being logged.  A `@process` stands for all
+          its steps.
+        - `ignore` names events that are not steps.
+        - `order` lists all identifiers of a sort, least first, or gives a key function that sorts
+          them.
+        - `split` is a key.  The entries of each of its values are checked separately, from an
+          initial state.  That they are independent is your assertion.
+        - `event_key`, `process_key` and `time_key` hold an entry's event, process and time.
+        - With `process_by_file`, the process is the file's name.
+        - With `strict_fail`, Jepsen's `:fail` without an error says that a Boolean operation
+          returned false.
         """
         self.spec = spec
         self.hidden = _as_tuple(hidden)
@@ -137,8 +167,16 @@ class Log(Generic[_S]):
     def event(self, first: Callable[..., object] | str, /, *names: str) -> object:
         """Map the events of the function's name, or of the given names.
 
-        Each parameter gets the entry's key of that name, converted to the annotated type; `who` is
-        the process.  The function returns a step, a list of consecutive steps, or `None`.
+        Write `@log.event` or `@log.event("name", ...)`.  Each parameter gets the entry's key of
+        that name, converted to the annotated type.  Positional arguments (`args`, or Jepsen's
+        `:value`) fill the remaining parameters in order.
+
+        `who` is the process, unless the entry has such a key.  A parameter with a default, as in
+        `id: Job = ANY`, may be missing.  `from_` gets the key `from`, and likewise for other
+        keywords.  `**rest` gets the other keys, unconverted.
+
+        The function returns a step, or `a | b` for either of two, or `None` to ignore the entry.
+        It may also return a list of steps, between which other processes may act.
         """
         return _register(self.events, first, names)
 
@@ -150,6 +188,9 @@ class Log(Generic[_S]):
         """Like `event`, for a call with its return, which is one step between the two.
 
         The parameter `result` is what the call returned, or `ANY` if it never did.
+
+        For `result: bool` and a call that never returned, the function is called with both values,
+        and either step may happen.
         """
         return _register(self.calls, first, names)
 
@@ -157,6 +198,9 @@ class Log(Generic[_S]):
         """Read each line, or each indented JSON document, with `function`.
 
         It returns the keys of an entry, an iterable of several entries, or `None` to skip the text.
+
+        The keys are those of JSON lines, including `process`, `time` and `clock`.  The function
+        must itself reject a line that is cut, by raising an exception.
         """
         self.parse = function
         return function

@@ -273,6 +273,9 @@ def textbook_name(row: classification.Row) -> str:
 
     A level that holds only trivially is not named, nor are those above it, unless the name can say
     "validity not tested".
+
+    `fifo_with_gaps` is in no name.  A protocol gets no name if a process recovers, but its history
+    lacks `recovers=True`.
     """
     results = {guarantee.name: guarantee for guarantee in row.guarantees}
     verdicts = {name: result.verdict for name, result in results.items()}

@@ -197,7 +197,7 @@ def test_a_mapping_does_not_turn_distinct_messages_into_retries(
     assert mc_classify(log, "exactly_once --complete --map by_user.py")[0] == code
 
 
-# From the definitions in docs/reference/guarantees.md, each from the strongest to the weakest.
+# From docs/reference/guarantee-definitions.md, each from the strongest to the weakest.
 CHAINS = [
     ("causal_order", "fifo_order", "fifo_with_gaps"),
     ("total_order", "pairwise_total_order"),

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import re
 import shlex
+import shutil
 from pathlib import Path
 
 import pytest
 
 from modelcheck.cli.main import run
 
-DOCS = Path(__file__).parents[2] / "docs"
+ROOT = Path(__file__).parents[2]
 
 _FILE = re.compile(r'^```\w+ title="(.+?)"\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 _SESSION = re.compile(r"^```console\n\$ mc (.*?)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -19,7 +20,12 @@ _SESSION = re.compile(r"^```console\n\$ mc (.*?)\n(.*?)^```$", re.MULTILINE | re
 @pytest.mark.thorough
 @pytest.mark.parametrize(
     "page_name",
-    ["how-to/conformance.md", "how-to/classify-logs.md", "how-to/queues.md", "reference/logs.md"],
+    [
+        "docs/how-to/conformance.md",
+        "docs/how-to/classify-logs.md",
+        "examples/logs/README.md",
+        "tests/docs/log_forms.md",
+    ],
 )
 def test_a_command_prints_what_its_page_shows(
     page_name: str,
@@ -27,7 +33,9 @@ def test_a_command_prints_what_its_page_shows(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    page = (DOCS / page_name).read_text(encoding="utf-8")
+    page = (ROOT / page_name).read_text(encoding="utf-8")
+    if page_name.startswith("examples/"):
+        shutil.copytree((ROOT / page_name).parent, tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     for name, text in _FILE.findall(page):
         Path(name).parent.mkdir(exist_ok=True)

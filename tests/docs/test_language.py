@@ -10,6 +10,7 @@ import io
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from contextlib import redirect_stderr, redirect_stdout
@@ -115,6 +116,19 @@ def test_a_session_prints_what_the_page_says(
         output = (fresh_process_output if shows_a_model else command_output)(session.command)
         shown, printed = normalised_lines(session.printed), normalised_lines(output)
         assert matches_with_ellipsis(shown, printed), f"{page}: mc {session.command}\n{output}"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    "session", list(console_sessions(ROOT / "examples/chat/README.md")), ids=lambda s: s.command
+)
+def test_the_chat_example_prints_what_its_readme_says(
+    session: Session, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.chdir(shutil.copytree(ROOT / "examples/chat", tmp_path / "chat"))
+    output = command_output(session.command)
+    shown, printed = normalised_lines(session.printed), normalised_lines(output)
+    assert matches_with_ellipsis(shown, printed), output
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)

@@ -1,4 +1,4 @@
-"""The Redis example and the commands of "Check a message queue" do what their pages say."""
+"""The Redis example and the commands of "Check delivery in logs" do what their pages say."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_the_options_of_each_system_reject_exactly_what_its_promise_excludes(
         known = keys if event == "deliver" else {}  # as the page allows
         lines = (json.dumps({"event": event, "message": m} | known) + "\n" for m in messages)
         (tmp_path / f"{process}.jsonl").write_text("".join(lines), encoding="utf-8")
-    page = (ROOT / "docs/how-to/queues.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/how-to/classify-logs.md").read_text(encoding="utf-8")
     rows = re.findall(r"\| ([^|]+) \| [^|]+ \| `(--promises .+)` \|", page)
     assert rows
     for promise, options in rows:

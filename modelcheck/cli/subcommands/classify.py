@@ -55,7 +55,12 @@ Examples:
   mc classify mine.py --variant all         with a row for each variant
   mc classify mine.py::Eager -p F=0..1      with a row for each value
 
-Limits apply to each model.  The spec's own claims and its deadlocks are not checked.
+A folder with both specs and logs stands for its specs, unless an option for logs is given.
+
+Limits apply to each model.  The spec's own claims and its deadlocks are not checked.  The variants
+in a folder affect the exit code only with --variant all.  Otherwise, without a limit, each gets 60
+seconds of processor time, or 20 times as much as its spec if that is more.  Files run in parallel,
+unless you give --workers.
 
 Exit codes: 0 every guarantee was decided, 2 usage error, no history or unreadable log, 12 a log
 violates a promise, 14 a history never records an event or a log is misread or fails --strict,

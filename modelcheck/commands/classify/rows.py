@@ -1,4 +1,13 @@
-"""Turn the result of a search into a row of verdicts for each history of the spec."""
+"""Turn the result of a search into a row of verdicts for each history of the spec.
+
+A guarantee holds trivially if the model never tests it.  `runner/history_covers.py` has the reasons
+that covers show.  There are two more.  An "eventually" guarantee may hold only because fairness
+forces a fault.  And in a compiled spec, `validity` or `agreement` of a broadcast or multicast may
+hold because whoever broadcasts or delivers fails in every fair behaviour.
+
+Without fairness, every "eventually" guarantee is violated.  If more fairness would make one hold, a
+note names the actions that need it, other than faults and those that a `@fair` method may cover.
+"""
 
 from __future__ import annotations
 

@@ -13,6 +13,8 @@ class BestEffortBroadcast(Broadcast[P, M]):
     """Sends a message to every process; if the sender crashes, some may never deliver it.
 
     Tolerates any number of crashes.
+
+    This is algorithm 3.1.
     """
 
     sent: dict[P, set[M]]

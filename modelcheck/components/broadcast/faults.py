@@ -9,7 +9,10 @@ from modelcheck.lang import Elements
 
 
 class CrashStopFaults(CrashFaults[P]):
-    """`CrashFaults` that is given its processes, so that they may be integers or strings."""
+    """`CrashFaults` that is given its processes, so that they may be integers or strings.
+
+    For a sort, either class works.
+    """
 
     processes: Elements[P]
 

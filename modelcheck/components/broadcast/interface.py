@@ -15,6 +15,9 @@ class Broadcast(Component, Generic[P, M]):
     """Broadcast of immutable messages of type `M` among crash-stop processes of type `P`.
 
     A constructor starts with `processes` and the indication `deliver(process, sender, message)`.
+
+    `processes` is a sort, or a constant such as `range(3)`.  `deliver` may call `broadcast`.  Pass
+    `crash` to `CrashStopFaults`, and return `is_quiet()` from the spec's `@final`.
     """
 
     processes: Elements[P]
@@ -45,6 +48,9 @@ class Layer(Broadcast[P, M]):
     """A broadcast that is built on another, `lower`, to which it leaves crashes and quiescence.
 
     A subclass redeclares `lower` with the type of its packets, and constructs it in `__init__`.
+
+    If it has actions or links of its own, it overrides `crash`, `is_up` and `is_quiet` as needed.
+    Keep it generic, because the layer above chooses the type of the messages.
     """
 
     lower: Broadcast[P, Any]

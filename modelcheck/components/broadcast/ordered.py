@@ -13,6 +13,8 @@ class FifoBroadcast(Layer[P, M]):
     """Delivers the messages of each sender in the order in which it broadcast them.
 
     Tolerates the crashes that the layer below does. A packet is a sequence number and a message.
+
+    This is algorithm 3.12.
     """
 
     sent: dict[P, int]
@@ -59,6 +61,8 @@ class CausalBroadcast(Layer[P, M]):
     """Delivers a message after all that its sender had broadcast or delivered before it.
 
     Tolerates the crashes that the layer below does. A packet is a vector clock and a message.
+
+    This is algorithm 3.15.
     """
 
     sent: dict[P, int]

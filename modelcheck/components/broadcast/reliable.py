@@ -16,6 +16,8 @@ class EagerReliableBroadcast(Layer[P, M]):
     """Every process relays a message when it first receives it.
 
     Tolerates any number of crashes.
+
+    This is algorithm 3.3.
     """
 
     delivered: dict[P, set[tuple[P, M]]]
@@ -53,6 +55,8 @@ class LazyReliableBroadcast(Layer[P, M]):
 
     Tolerates any number of crashes, given a perfect failure detector. The detector has no state:
     `relay` is enabled by the crash and weakly fair, so detection takes an arbitrary, finite time.
+
+    This is algorithm 3.2.
     """
 
     delivered: dict[P, set[tuple[P, M]]]
@@ -107,6 +111,8 @@ class UniformReliableBroadcast(Layer[P, M]):
     """A process delivers a message once a majority has relayed it.
 
     Tolerates crashes of fewer than half of the processes.
+
+    This is algorithm 3.5.
     """
 
     acks: dict[P, dict[P, set[tuple[P, M]]]]

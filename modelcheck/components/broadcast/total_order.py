@@ -21,6 +21,9 @@ class SequencerBroadcast(Layer[P, M]):
 
     Tolerates crashes of all processes but the sequencer. If that crashes, the order is still total,
     but no further message is ordered. A packet is a sender and its message.
+
+    With `sequencer=LEADER`, where `LEADER: Final = one(Process)`, the other processes stay
+    interchangeable.
     """
 
     sequencer: P

@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import Final
+from typing import Final, NamedTuple
 
 from modelcheck.conformance.guarantees.consumers import matching
 from modelcheck.conformance.guarantees.extraction import plain_text
@@ -43,20 +43,70 @@ from modelcheck.logs.entries import (
 from modelcheck.logs.errors import excerpt
 from modelcheck.source.quoting import quote_names
 
-ALLOWANCES: Final = (
-    "retries",
-    "unordered-members",
-    "untested",
-    "idle",
-    "no-self-delivery",
-    "skipped-lines",
-    "cut-lines",
-    "equal-messages",
-    "renaming",
-    "near-misses",
-    "extra-matches",
-    "lists",
-)
+
+class Allowance(NamedTuple):
+    """What a name in `--allow` declares, and what a user can do instead."""
+
+    meaning: str
+    alternative: str
+
+
+ALLOWANCES: Final = {
+    "retries": Allowance(
+        "A repeated broadcast is a retry.  Where no broadcast is logged, a repeated delivery is "
+        "no new message.",
+        "Name the keys that differ between retries in `--attempt-key`, or a unique ID in "
+        "`--message-key`.",
+    ),
+    "unordered-members": Allowance(
+        "Only each group member's own order matters.",
+        "Give `--split`, and log precise times.",
+    ),
+    "untested": Allowance(
+        "A promise may hold trivially, a subscribed topic may have no messages, and messages "
+        "without a logged broadcast are in order.",
+        "Log a richer run, with every sender's log.",
+    ),
+    "idle": Allowance(
+        "A sender or group member that only a glob names did nothing.",
+        "Give its exact name, or `--crashed`.",
+    ),
+    "no-self-delivery": Allowance(
+        "A broadcast goes to everyone but its sender, and still counts for causal order.  A "
+        "process that delivers any of its own messages owes them all.",
+        "Log the destinations in `to`.",
+    ),
+    "skipped-lines": Allowance(
+        "Other output and unknown events hide no delivery.",
+        "Name each event in `--ignore`, or its source in `--exclude`.",
+    ),
+    "cut-lines": Allowance(
+        "A last line that is cut, or may be, hides no event.",
+        "Flush each whole line.",
+    ),
+    "equal-messages": Allowance(
+        "Distinct messages may be equal, and a value must be delivered as often as it is "
+        "broadcast.  A duplicate can then hide a loss.",
+        "Log a unique ID.",
+    ),
+    "renaming": Allowance(
+        "A delivery may have another topic than its broadcast.  A client that Jepsen renumbers "
+        "keeps its node.",
+        "Skip other topics, as in `--ignore topic=retry`.",
+    ),
+    "near-misses": Allowance(
+        "Lines that only resemble a pattern are no events.",
+        "Add a pattern, or the `--ignore` that the report suggests.",
+    ),
+    "extra-matches": Allowance(
+        "A second match in a line, which is not read, is no event.",
+        "Log a line for each event.",
+    ),
+    "lists": Allowance(
+        "A delivered ID such as `[1, 2]`, which no broadcast has, is no batch.",
+        "Return a step for each ID from a mapping.",
+    ),
+}
 """The names that `--allow` accepts.  Every `Assumption.allowance` must be among them."""
 
 

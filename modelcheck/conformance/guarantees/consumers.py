@@ -48,7 +48,10 @@ def unmatched(patterns: Iterable[str], names: Collection[str]) -> list[str]:
 def select_processes(
     option: str, patterns: Iterable[str], names: Collection[str]
 ) -> tuple[str, ...]:
-    """Return the processes that an option names.  Raises: `ConfigError` if a glob matches none."""
+    """Return the processes that an option names.  Raises: `ConfigError` if a glob matches none.
+
+    The exact name of a process, such as `app[1]`, means only that process.
+    """
     selected = (name for pattern in patterns for name in sorted(_select(option, pattern, names)))
     return tuple(dict.fromkeys(selected))
 
@@ -96,7 +99,21 @@ def note_unread_files(
 
 
 def admit_sources(files: Sequence[LogFile], extractor: Extractor, request: ClassifyRequest) -> None:
-    """Apply `--exclude`, make processes of sources that only crashed, and warn of all idle ones."""
+    """Apply `--exclude`, make processes of sources that only crashed, and warn of all idle ones.
+
+    A *source* is a container, a pod, a prefix or a file.  Naming one in `--group`, `--senders` or
+    `--crashed` makes it a process.  Otherwise a source without events is a process that delivered
+    nothing in these cases:
+
+    - It starts with a traceback or a panic, unless its container or prefix then starts to log
+      times.
+    - It logs in the format of the events.
+    - It is a log file, even an empty one.  The exception is other output with another suffix,
+      beside a file of several processes.
+
+    A source that prints only other text, as a database's container does, is no process.  Nor is a
+    file of the folder that is not read as a log.
+    """
     idle = dict.fromkeys(extractor.authors, "")
     idle |= {name: line for file in files for name, line in file.sources.items()}
     idle = {name: line for name, line in idle.items() if name not in extractor.homes}

@@ -1,4 +1,25 @@
-"""Heuristics that recognise a misread log, or a missing option.  They never make a promise pass."""
+"""Heuristics that recognise a misread log, or a missing option.  They never make a promise pass.
+
+If a log seems misread, even in one process or one part of a split, a promise that is not violated
+exits with 14.  The evidence is:
+
+- A message, an instance or a key of `--split` has two spellings, such as `7` and `"7"`.
+- The log has broadcasts, but no delivery of some consumer matches one.
+- No broadcast of some sender is delivered, but unknown messages are.
+- A consumer logs `delivered` or the like, and never `deliver`.
+- A subscribed topic never occurs, while a similar one does, or one is delivered without a
+  subscription, or the pattern has a wildcard `+`, `#` or `>`.
+- Unquoted values differ only after a `=` (`find_cut_value`), or have the same first word
+  (`find_remark`).
+- A third of the deliveries are not at a destination, or one is of a message whose destinations all
+  log nothing.
+- `to` is taken for payload, and it is always the same, or `no_creation` is promised.
+- Agreement or a total order is promised, and there is one process.
+- The only process delivers a message twice, and its lines differ in a prefix or in a key such as
+  `node`.  Duplicates and reordering are then `vacuous`.
+- A process delivers an ID again with other text around it (`_cut_identifiers`).  No order then
+  passes, unless `--ignore-key` names that text.
+"""
 
 from __future__ import annotations
 

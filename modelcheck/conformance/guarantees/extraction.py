@@ -1,4 +1,13 @@
-"""Turn the entries of a log into each process's sequence of broadcast or consensus events."""
+"""Turn the entries of a log into each process's sequence of broadcast or consensus events.
+
+A message may be any JSON value.  `1` and `1.0` are the same message, but `true` and `"1"` are
+others.  In a log with CSV or logfmt, or with numbers in plain text, messages with the same text are
+the same.
+
+`to` and `destinations` are read as destinations only if one of their values names a process or a
+consumer group, or differs from such a name only in a number.  Otherwise they are payload, like the
+recipient of a mail, and the report says so.
+"""
 
 from __future__ import annotations
 

@@ -20,6 +20,17 @@ events, from a function of `--map`, so that editing them has no effect.
 `add_own_broadcasts` runs earlier.  It supplies the broadcasts of a *transcript*: a log like that of
 a chat, in which a process's own messages look like those that it receives.
 
+The key of `--sender-key` has a process's name, or the last number in that name.  `{sender}` in a
+pattern implies the option if two processes broadcast the same ID in one part.  Otherwise the sender
+may be a relay, and one that did not broadcast the message gives a warning.
+
+Unlike `--split`, an ID of several keys keeps the causal order between channels.  Both ends log each
+key.  Only `sender` in a broadcast and, without groups, `to` in a delivery default to the process
+that logs the line.
+
+In a transcript, every sender needs a log.  A message that is missing from its sender's own
+transcript counts as never broadcast.
+
 Tests: `tests/cli/test_classify_identifiers.py`, and beside it `test_classify_forms.py` for senders
 and `test_classify_whole_lines.py` for copies.
 """
@@ -112,6 +123,12 @@ def _number_copies(files: Sequence[LogFile], extractor: Extractor) -> None:
     """Make equal values distinct: a process's nth delivery of one is of its nth broadcast.
 
     That pairing is a guess, so the guarantees that depend on it are marked as undecidable.
+
+    If a value repeats, FIFO and causal order are not decided, nor is loss with `--crashed`.  The
+    copies of a value must have the same destinations and topic.  Numbering does not combine with
+    `--group`, `--split` or `--map`.  The lines of replicated logs are numbered without
+    `--allow equal-messages`, unless `no_duplication` is promised.
+
     Raises: `ConfigError` unless every receiver of a value is owed all its copies.
     """
     request = extractor.request

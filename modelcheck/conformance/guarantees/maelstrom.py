@@ -20,6 +20,13 @@ has none, and no option excuses it, the guarantees against loss become `vacuous`
 
 Messages may be lists or maps, which are not hashable, so they are compared by `comparison_key`.
 
+A broadcast counts if it is `:ok`, or if it timed out and some read has it.  `no_creation` compares
+no times between clients.  `no_duplication` sees only a read that lists a message twice, and every
+order is `vacuous`.
+
+A client keeps its first number when Jepsen renumbers it after `:info`.  For other workloads, a
+`@log.call` of a mapping may return several events, and each of Jepsen's numbers is then a process.
+
 Tests: `tests/cli/test_classify_forms.py`.
 """
 

@@ -12,6 +12,8 @@ verdicts on the promises decide the exit code:
 A log has a `History`, with its verdicts, for each *kind* of events in it: broadcast or consensus.
 An *output* is a delivery or a decision.
 
+`fifo`, `causal` and `total` are short for the orders, and `-` may stand for `_`.
+
 Tests: `tests/cli/test_classify_logs.py` and `tests/cli/test_classify_queues.py`.
 """
 

@@ -20,6 +20,10 @@ An *input* is a broadcast or a proposal, and an *output* a delivery or a decisio
 *packed*: stored by column.  Reading `file.entries` unpacks it for good, so code that runs on every
 log uses `names` and `column`.
 
+Times, durations with a unit, and hexadecimal IDs of 16 or more characters need no declaration.
+Other numbers do: `took=3` beside `took=9` looks like `status=200` beside `status=500`.  A key is
+also suspect if only some events have it, or if it is `false` in every delivery.
+
 Tests: `tests/cli/test_classify_strict.py` and `tests/cli/test_classify_seeded_faults.py`.
 """
 

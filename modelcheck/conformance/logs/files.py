@@ -85,6 +85,12 @@ def find_logs(
     """Return the files that `paths` name, each once, and what their folders contain besides.
 
     A folder stands for those of its files that have the suffix of a log, or else that of events.
+
+    A number or a date may follow the suffix, and an empty `.csv` or `.tsv` file counts too.  If
+    none of those files matches a pattern, the folder stands for the files with the commonest suffix
+    among those that do.  Files are added in the same way for each pattern that still has no match.
+    A match in any other file is a warning, and stops `--strict`.  Without patterns, a folder that
+    has no logs by name is searched for JSON events.
     """
     logs: dict[Path, str] = {}
     others: list[str] = []

@@ -8,6 +8,9 @@
 Users paste the advice, so an option that is spelt here must be read back with the same meaning.
 In particular, `ignore_text_option` must escape every glob that `is_pair_glob` accepts.
 
+A glob on the text skips broadcasts too.  If `retry=*` fits both the text of a line and a pair in a
+pattern's match, it is an error: `retry[=]*` is for the text, and `deliver:retry=*` for the pair.
+
 Tests: `tests/cli/test_classify_patterns.py` and `tests/cli/test_classify_unread_events.py`.
 """
 

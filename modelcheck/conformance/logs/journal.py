@@ -17,6 +17,11 @@ recorded as an `Assumption`, which stops `--strict`.
 JSON, logfmt or text.  It calls `split_programs` once the events are known, and before
 `keys.resolve_keys` removes the prefixes from the records.  `prefixes.py` defines *label*.
 
+The formats are `short`, `short-iso` and `short-precise`.  The guess takes a new PID for a restart.
+PIDs are separate processes if their lines interleave, or if no option names a program.  With
+several hosts or files, the names are like `billing@box`.  With `--map`, the process is the whole
+prefix, PID included.
+
 Tests: `tests/cli/test_classify_sources.py`.
 """
 

@@ -1,4 +1,12 @@
-"""Find the event, process and time of each record, among its keys or in the text before it."""
+"""Find the event, process and time of each record, among its keys or in the text before it.
+
+Without an option, the event is under `event`, `call` or `return` if any line of the file has one,
+and else under the commonest of the usual keys.  `msg` wins a tie with `message`, and other ties are
+errors.  A usual key for the time counts only if every event has it, with a date or a Unix time.
+
+The container or pod in a prefix is the process, unless a key gives that.  A PID that two containers
+share does not count as such a key.
+"""
 
 from __future__ import annotations
 

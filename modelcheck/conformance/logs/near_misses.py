@@ -12,6 +12,9 @@ Users paste that advice, so a suggested glob must never match an event: skipping
 second delivery could turn a violation into a pass.  If there are no safe and short globs, none is
 suggested, and the report offers `--allow near-misses`.
 
+A line is a near miss if it has the longest phrase or the verb of a pattern.  The report lists up to
+eight kinds, and the options for all.
+
 Tests: `tests/cli/test_classify_unread_events.py`.
 """
 

@@ -18,6 +18,11 @@ Tests: `tests/cli/test_classify_patterns.py`.  These two pin what a pattern acce
 
     `test_templates_and_names_are_found_in_each_layout`
     `test_a_pattern_takes_whole_ids_and_hides_no_failure_or_repetition`
+
+A name must be the whole message, apart from `key=value` pairs or a JSON object after it.  An ID is
+one word, or is quoted or bracketed.  A pattern with `":` reads JSON as text.  `{message...}` alone
+takes each line that no other pattern takes, with its timestamp, except blank lines and the frames
+of a traceback.
 """
 
 from __future__ import annotations

@@ -5,6 +5,28 @@ would go unnoticed.  The evidence is the keys beside `process`, the size of its 
 pattern in a file: 41 41 77 77 is a restart, while 41 77 41 77 are two workers that share the file.
 A file is renamed only as a whole.  A succession that may be either is refused, as is one with a
 short overlap, which a graceful restart leaves: 41 41 77 41 77 77.
+
+A number in `process` is taken for a PID in two cases:
+
+- It stands beside one of `PID_MARKERS`, such as `levelname`, or is the `pid` or `id` of an object
+  `process`.
+- The lines have a prefix or one of `_LOGGER_KEYS`, some number is at least 1,000, and in some file
+  one number takes over from another.
+
+Numbers that count from 0 or 1 are never PIDs, nor are those that one of `_REFERENCE_KEYS` refers
+to.  The pattern of the PIDs in a file then says what its process is:
+
+    one, or one after another    the file's name; the report gives the line of the first restart
+    interleaved                  the PID, so a restarted worker is a new process
+    one that another file has    the PID, unless all files have it and an option names a file
+
+A succession is refused in a log's only file, if its `processName`s differ, or if another file has
+one of its PIDs.  It is also refused if the evidence is weaker: a logger's keys alone, or large
+numbers in a log of several files.  Containers that all log PID 1 are refused too.
+
+Beside a logger's keys alone, numbers below 1,000 are names if the log is one file, or if all are
+multiples of ten.  In a log of one file, numbers that share no event name, such as a producer and
+its consumer, are separate processes.
 """
 
 from __future__ import annotations

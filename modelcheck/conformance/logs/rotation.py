@@ -1,4 +1,8 @@
-"""Group the parts of rotated logs by their file names, oldest first."""
+"""Group the parts of rotated logs by their file names, oldest first.
+
+Without the current file `app.log`, numbers and times of day may distinguish processes, so such
+files stay concurrent.  So do `app.log` and `app.8001.log`, whose number may be a port.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,46 @@
-"""The default mapping: an event names an action, and its keys name parameters and fields."""
+"""The default mapping: an event names an action, and its keys name parameters and fields.
+
+A log that uses the spec's names needs no mapping file.  In each entry:
+
+- `event` is the action.  Case, `_` and `-` do not matter, and a component's path may be left out if
+  the rest is unique.  The step of a `@process` from a label is `increment.swap`, `increment_swap`
+  or, if that is unique, `swap`.  An unknown event is an error, unless `--ignore` names it.
+- A key with a parameter's name is the argument.  A missing argument is searched for, as is a
+  missing field of a record.
+- `args` is an array of the arguments in order, with or without the actor.
+- The process is the actor of the action, unless a key gives that.  A file's name counts as the
+  process only if the log has several files.
+- A key with a field's name is the value of the whole field after the step.  For a dict by the
+  actor's sort, a value that fits one entry is the actor's entry, and `{}` matches either.
+- Any other key is not checked.  The report lists it, since it may be a misspelt parameter.  `time`
+  and `clock` only order events, even if the spec has such fields.
+
+**Actors.**  The default actor is the first parameter of a sort, which may be a message.  If an
+event omits it, the process is taken for it all the same.  A log that then differs is
+`inconclusive`, unless the processes are known to be of that sort.  To settle it, log the actor,
+declare it as in `@action(by="w")`, or list the sort's identifiers in `Log(order=...)`.
+
+**Parameters without a domain.**  A parameter needs no finite domain if the log gives its argument.
+It must have an immutable type, such as `int`, `str` or a record of these.  With `str`, the spec is
+not compiled.  If an event omits the argument, or the action is hidden or may be in the lost end of
+a log, the result is `inconclusive` unless a trace is found without it.  A spec with a timeout,
+`possible` or `happened(action)` needs its domains, and so does every other command.
+
+**Calls.**  The operations of a sequential class are its public methods.  They may use `oneof`, and
+must keep their state in the instance.  Every argument without a default must be logged, and
+`result` is compared with what the method returns.  An array or an object needs an annotated result
+type.  The actions of a spec return nothing, so there `result` is the argument of the parameter
+`result`, which a guard can compare with the state.
+
+**Jepsen.**  `:value` holds the arguments, and a method without parameters ignores it.  The
+annotated result type gives a completion its meaning:
+
+| result type | `:ok` | `:fail` without an error, under `--strict-fail` |
+|---|---|---|
+| `None` | the call took effect | it did not |
+| `bool` | it returned `True`, unless `:value` is a Boolean | it returned `False` |
+| any other | it returned `:value` | it did not take effect |
+"""
 
 from __future__ import annotations
 

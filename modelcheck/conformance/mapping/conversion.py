@@ -1,4 +1,32 @@
-"""Convert JSON values to the types that annotations declare, by composing one closure per type."""
+"""Convert logged values to the types that annotations declare.
+
+| annotation | JSON |
+|---|---|
+| `int`, a monotonic sort | an integer, which keeps its value; not `true`, `1.0` or `"1"` |
+| `bool`, `str`, `float`, `None`, `Literal` | a value of that type |
+| a sort | a string or an integer; `7` and `"7"` are the same identifier |
+| an `Enum` | a member's value, or its name in any case |
+| a `NamedTuple`, dataclass or `TypedDict` | an object, or an array of all fields |
+| `list`, `tuple`, `set`, `frozenset`, `deque` | an array |
+| `dict`, `Map` | an object, or an array of pairs |
+| `Counter` | an object, or an array of its elements |
+| none | the value as it is |
+
+The object for a record may have other keys if no field is missing.  A union takes the option that
+fits: an enum before a string, and a string before a sort.  Among records, it takes the one that the
+key `type` names, or else the one with the closest keys.
+
+logfmt and CSV have only text, so there the annotation also decides how to parse it:
+
+| annotation | text |
+|---|---|
+| `str`, a sort | as it is: `007` stays `"007"` |
+| `int`, `float`, `bool` | a number; `true` or `false` in any case |
+| `None` in a union | `null`, `none`, `nil` or `<nil>` in any case, or an empty value of logfmt |
+| a collection or a record | JSON, such as `[1, 2]` |
+| a union of `int` and `str` | a number is ambiguous, and an error |
+| none | the value that the text spells, unless that loses digits, as for `007` |
+"""
 
 from __future__ import annotations
 
@@ -47,7 +75,7 @@ class MismatchError(Exception):
 
 
 class Converters:
-    """Builds converters, which raise `MismatchError`.
+    """Builds converters, which raise `MismatchError`, by composing one closure per type.
 
     `elements` gives the function from identifiers, as text, to a sort's elements.  Unless
     `constructs`, records are checked but not built.  Unless `admits_untyped`, only numbers,

@@ -1,4 +1,25 @@
-"""Map a log in two passes: count its identifiers, then translate its entries to step patterns."""
+"""Map a log in two passes: count its identifiers, then translate its entries to step patterns.
+
+The spec is loaded at the sizes that the first pass finds, and reports use the log's names.  That
+pass goes by the annotations.  So annotate everything that holds an identifier, with a record or a
+`TypedDict` if it is nested.
+
+**An element that no entry names is not counted.**  If a silent process matters, as in a quorum, set
+the size with `-p`, or list every identifier: `Log(Spec, order={Node: ["a", "b", "c"]})`.  A sort
+that the log never names keeps its size.
+
+A size such as `size=N - F` is set through its first parameter that enlarges it, here `N`.  Sorts
+that share a parameter get the size that the largest needs.  `-p` takes precedence, and may exceed
+the limit of 4,096 elements that `mc check` has.
+
+The elements of an `Ordered` sort are in natural order: `node-2` precedes `node-10`.  If the
+implementation compares them otherwise, list them from the least, or give a key function:
+`order={Node: str}` compares them as text.  If the log names only some, they must be listed.
+
+If a constant such as `one(Node)` or `each(Node, (2, 1))` distinguishes the elements of a
+`Symmetric` sort, list the identifiers in the elements' order; `one` is the first.  The elements'
+own names, such as `Node1`, need no list.  If any order will do, write `order={Node: str}`.
+"""
 
 from __future__ import annotations
 
@@ -171,6 +192,8 @@ def doubtful_actors(
 
     `logged` has the identifiers that the log states, by sort.  The sort of an actor is certain if
     the processes can be of no other, or if the log gives it to a process and to no rival sort.
+
+    A sort is ruled out for the processes if the log names elements of it, and none is a process.
     """
     stated = {sort: processes.intersection(names) for sort, names in logged.items()}
     candidates = {sort for sort in actor_sorts if not logged.get(sort) or stated[sort]}

@@ -11,6 +11,9 @@ If such a step succeeds, it does the same after any further append; before an ea
 does the same or is disabled.  No order of it and the appends has another effect, so one order
 suffices.  Decision 039 has the argument in full.
 
+The guard may be in a helper that only returns it.  A slice of the list is not such a use, nor is a
+counter of its items.
+
 The analysis lists the uses that are safe; any other mention disqualifies the field.  The rest is
 checked as the steps run: that the index is not negative, and that the list only grows.
 """

@@ -42,7 +42,6 @@ GUIDES = (
     "how-to/sweep.md",
     "explanation/byzantine.md",
     "explanation/soundness.md",
-    "reference/layers.md",
     "reference/guarantees.md",
 )
 PAGES = [

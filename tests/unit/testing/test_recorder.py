@@ -232,7 +232,7 @@ def load_example(tmp_path, monkeypatch):
 
 
 def test_the_page_on_the_recorder_shows_what_its_test_prints(load_example):
-    page = DOCS / "how-to" / "recorder.md"
+    page = DOCS / "how-to" / "classify-logs.md"
     with pytest.raises(AssertionError) as caught:
         load_example(page).test_orders_are_billed_once_and_in_order()
     assert code_blocks(page, "text")[0] in str(caught.value)
