@@ -10,7 +10,8 @@ when `task.deadline` does.  Unlike wall time, this hardly depends on the machine
 
 A phase that runs out of budget has shown nothing.  So lowering a budget can make a claim
 inconclusive, but no value here can make a verdict wrong.  Raising one mostly delays the report of a
-proof that fails.  `limits.BUDGET_FACTOR` scales every processor budget.
+proof that fails.  `limits.BUDGET_FACTOR` scales every processor budget.  The report has a note if a
+budget has ended a search for a claim that stays open.
 
 Some budgets also have a second use, which their docstrings name.  Read each as `budgets.NAME`, and
 do not import it by name, since tests patch this module.
@@ -35,6 +36,7 @@ SEARCH_S: Final = 5.0
 """The second stage of `find_counterexamples`, including the time to compile the spec.
 
 Under `--time`, `ProofTask` also ends the proof up to this much wall time early, for that search.
+Neither that reserve nor the first search of a proof takes more than a quarter of `--time`.
 """
 REFUTATION_S: Final = 5.0
 """Both stages together, at the sizes where an induction for all sizes fails (`failures`)."""
@@ -52,7 +54,10 @@ ITERATION_ORDER_S: Final = 20.0
 # to show the bounds alone.
 
 BOUNDS_S: Final = 10.0
-"""An exhaustive search.  The searches for lemmas, with their proofs, share twice as much.
+"""An exhaustive search of up to 200,000 states, at one size.
+
+The searches for lemmas, with their proofs, share twice as much, or more in a large spec.  Their
+lemmas are not printed, and they are the only ones that the gate and `--recheck` infer.
 
 It also limits the search for the lemmas of `evaluation` in `manifest_proofs`.
 """
@@ -75,7 +80,10 @@ SHORT_SPACER_PER_CLAIM_S: Final = 15.0
 LONG_SPACER_PER_CLAIM_S: Final = 180.0
 """Spacer, if it is the only strategy."""
 FAILED_INFERENCE_S: Final = 20.0
-"""The search for counterexamples to induction for the claims left open (`failed_inference`)."""
+"""The search for counterexamples to induction for the claims left open (`failed_inference`).
+
+It may exceed `--time` by 5 s, and is skipped after Ctrl-C or at the memory limit.
+"""
 
 # `--recheck`
 

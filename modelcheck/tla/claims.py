@@ -1,4 +1,13 @@
-"""Generate definitions for helpers, invariants, temporal properties and fairness."""
+"""Generate definitions for helpers, invariants, temporal properties and fairness.
+
+Fairness is always restricted to steps of `Next`.  A fair label A of a process that may spin becomes
+weak fairness of A and not S, or else strong fairness of A unless S holds infinitely often.  Here S
+says that A is enabled as a step that changes nothing.
+
+`mc check` also evaluates a step invariant on steps that change nothing, which `[][A]_vars` exempts.
+Unless the claim trivially holds there, its property has a second conjunct, that no such step that
+violates it is ever enabled.  TLC's trace then ends in the state before that step.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 TLC expands `Fairness` over constant, finite sets.  So a plain `int` in such a parameter ranges over
 the integers that the search meets there, and the action asserts that it takes no others.
+
+The search gives up beyond 20,000 steps or a depth of 200.  The parameter then needs a finite type.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Translate a spec to a TLA+ module and its TLC configuration."""
+"""Translate a spec to a TLA+ module and its TLC configuration.
+
+The configuration declares `Symmetry` unless the spec has temporal claims, because TLC can miss
+liveness violations under symmetry reduction.
+"""
 
 from __future__ import annotations
 

@@ -7,6 +7,14 @@ a string             likewise; spelled as an identifier unless it is printable A
 None                 a model value, as is an unassigned local of a process
 a record             a record, with a `type` field if mixed with other record types
 set, dict, list      a set, a function, a sequence
+
+A `Counter` is a bag, and a string that grows is a sequence of characters.  The tuples of a union
+differ by `Len`.  An ordered sort of model values gets an operator `LessSort`.  If two enums in a
+union share a member's name, it becomes `Enum_member`.
+
+A name that TLA+ reserves gets a suffix, as in `Len_2` and `Naturals_2.tla`.  A non-ASCII letter
+becomes its code point, as in `zu00E4hler`.  The module's header lists the renamed identifiers, and
+`mc replay` maps them back.  A comment bracket in a docstring gets a space.
 """
 
 from __future__ import annotations

@@ -34,5 +34,13 @@ The reference for the meaning of a model is TLC, including its order of evaluati
 without a translation is refused (`errors.py`).  Where a particular place may differ from TLC, a
 note in the spec's docstring says so.  Some general differences get no note: integers do not
 overflow, and the spec may miss an error that TLC meets in a value or branch that is not needed.
-"Other differences" in `docs/how-to/from-tla.md` lists them.
+`docs/how-to/from-tla.md` lists them.  In these cases, the spec follows TLC:
+
+- A path that omits a variable, a CASE without a match, and an index out of range all raise.
+- Under a disjunction in an action or in `Init`, an `Assert` or a CASE without a match is evaluated
+  in every branch until all variables have a value.  Later, and in claims, both stop at the first
+  true branch.  Any other error after a true branch may go unnoticed if the branches assign nothing.
+
+A recursive action becomes a `while` loop.  A Boolean that shares a place with integers becomes a
+member of the enum `Truth`, since `True == 1` in Python.
 """

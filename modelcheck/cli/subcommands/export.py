@@ -31,6 +31,9 @@ Examples:
   mc export specs/isis.py -o tla --variant all   also one module per variant
   mc export specs/isis.py -o tla -p Receiver=3   with three receivers
 
+If two different modules have the same name, ignoring case, the later one goes into a subfolder
+named after its source file.  Only files that `mc export` generated are replaced.
+
 To check it with TLC: java -cp tla2tools.jar tlc2.TLC -deadlock Isis
 """
 

@@ -23,7 +23,9 @@ Examples:
   mc sweep specs/bracha.py -p N=3..7 -p F=0..2 -p T=F
   mc sweep specs/bracha.py -p N=3..9 --memory 2G   a memory limit per cell
 
-The first range gives the columns, the second the rows.  Limits apply to each cell.
+The first range gives the columns, the second the rows, and a third one grid for each of its
+values.  Limits apply to each cell, and Ctrl-C keeps the finished cells.  Cells that violate an
+assumption are checked too, but an evaluation error there is no verdict.
 
 Exit codes: 0 the claims hold in every cell that satisfies the assumptions; otherwise the worst
 exit code of any cell, as for `mc check`.

@@ -1,4 +1,8 @@
-"""Encode set cardinalities, and lazily instantiate the axioms, such as quorum overlap."""
+"""Encode set cardinalities, and lazily instantiate the axioms, such as quorum overlap.
+
+A set of records is counted by a field of a sort, as proposals are by their proposer.  That count is
+exact only in states where the field is unique, so a proof needs a lemma that implies it.
+"""
 
 from __future__ import annotations
 

@@ -74,6 +74,39 @@ def generate_scripts(
 ) -> tuple[proof.InductionProof, ...]:
     """Return the inductions with every obligation that they need, whichever the outline lists.
 
+    If `--for-all` names a sort, every induction is over one step.  The first proves all invariants
+    together, and each other claim has its own: the step invariants, `evaluation` and the temporal
+    claims.  The obligation `sizes` must be `sat`: it asks for sizes and constants at which no
+    assumption is false.  All others must be `unsat`:
+
+    - `CLAIM: @init`: an initial state that violates the claim.
+    - `CLAIM: ACTION`: a step of the action that violates the claim, from a state in which the
+      obligation's `lemmas` hold.
+    - `CLAIM: follows from the lemmas`, instead of those two: a state in which the `lemmas` hold and
+      the claim does not.  Such a claim is *derived*, and none of its `lemmas` may be derived
+      itself.
+    - `evaluation: ACTION raises`: a step that raises or exceeds a bound.  The action may be
+      `@init`.
+    - `evaluation: CLAIM raises after ACTION`: a step after which a cover, a constraint, a final
+      condition or an unproved claim raises.
+    - `evaluation: every size starts`: a size at which `@init` chooses from an empty collection, or
+      no choice passes its `require`.
+    - `evaluation: ACTION stores a string outside its Literal`: such a step, unless the types
+      exclude it.  A recheck adds this obligation to a certificate that lacks it.
+
+    A temporal claim repeats the obligations that no step raises and that every size starts.  Its
+    own obligations must be `unsat` too:
+
+    - `CLAIM: ACTION respects MEASURE`: a step that keeps the earlier measures of the ranking, and
+      moves this one the wrong way.
+    - `CLAIM: ACTION ends`: a step that keeps all measures before the action, and changes the state.
+    - `CLAIM: ACTION progresses`: an iteration of a `while` that changes nothing, and is repeated.
+    - `CLAIM: ACTION never stutters`: an enabled step that changes nothing.
+    - `CLAIM: is defined`: a state in which the claim raises.
+    - `CLAIM: ACTION keeps the premise`: a step that withdraws the premise before the goal holds.
+    - `CLAIM: follows from the lemmas`: a state that no fair action can change, in which the claim
+      is pending.
+
     Raises: `InvalidCertificateError` for an unknown claim or an invalid hint; whatever
     `check_cancelled` raises.
     """
@@ -188,12 +221,6 @@ def _obligation_name(claim: str, query: str) -> str:
 
 
 # --- Quantified cardinality axioms, from which the instances in `cardinality.py` follow.
-#
-# Each is about the elements of a sort S that are inside some sets and outside others.
-#
-#     bonferroni   there are at least |S| - sum(|S| - |inside|) - sum(|outside|) of them
-#     distinct     k distinct elements of S, of one set or of its complement make its size >= k
-#     exchange     if |A| >= |B| and B - A has k elements, so has A - B
 
 
 @frozen(slots=True, eq=False)
@@ -215,6 +242,20 @@ def cardinality_axiom(
     axiom: proof.CardinalityAxiom, definitions: Mapping[str, CardinalityDefinition]
 ) -> Formula:
     """Return an axiom, quantified over the parameters of its sets.
+
+    A sort is encoded as an uninterpreted sort, and a set as a predicate.  The cardinality of a set
+    is an uninterpreted function, such as `|how many!3@|`, which the obligation's `axioms`
+    constrain.  Each axiom has a `schema`, a `sort` S, the sets that the elements are `inside` and
+    `outside` of, and a number n of `elements`.  All three schemas are valid for finite sets:
+
+    - `bonferroni`: take len(S), and subtract the size of the complement of each `inside` set and
+      the size of each `outside` set.  If the result is at least n, then n such elements exist.
+    - `distinct`: if S, a set or its complement has n distinct elements, its size is at least n.
+    - `exchange`: if len(A) >= len(B) and B - A has n elements, then A - B has n elements.
+
+    If z3 does not answer an obligation with `axioms` at once, a recheck uses modelcheck's own
+    counting tactic.  That instantiates the listed `lemmas` and `axioms`, and no others.  For a
+    check that is independent of the tactic, give the scripts to another solver.
 
     Raises: `ValueError` if it is not an instance of one of the three schemas.
     """

@@ -3,6 +3,10 @@
 A list also keeps its items as families that are quantified over the positions of the lists that it
 was built from.  So `x in q[1:]` is `exists k. 1 <= k < len(q) and q(k) == x`, as with a head and a
 tail, and a solver finds its instances without solving `k + 1 == j`.
+
+A length needs no bound, and nothing relates it to the size of a sort.  Index errors and `MaxLen`
+are part of `evaluation`.  A count that only a cover or a constraint uses leaves `evaluation`
+unproved.
 """
 
 from __future__ import annotations

@@ -37,6 +37,9 @@ from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.source.frozen import frozen
 
 _MAX_INITIAL_CASES: Final = 64
+"""How many choices among listed values, as in `oneof((True, False))`, are tried to pass a `require`
+of `@init`.  Every option of any other choice must pass it.
+"""
 
 
 @frozen(slots=True, eq=False)

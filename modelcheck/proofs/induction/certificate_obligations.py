@@ -1,10 +1,29 @@
 """Generate the base-case and inductive-step proof obligations of a certificate.
 
-    start      init(0)                                         and not P(0)
-    step       P(0), step(0, 1), P(1), ... step(k-1, k)        and not P(k)
+A certificate is an ordered list of *inductions*.  Each proves a group of claims together, by
+induction over `k` steps.  It may assume only the claims of earlier inductions, in every state, so
+the argument cannot be circular.
 
-A k-induction has one base case for each trace length below `k`.  Each obligation may assume the
-claims proved earlier, in every state.  In a valid proof they are all unsatisfiable.
+An induction consists of *obligations*: solver queries, each with the answer that the proof
+requires.  These must be `unsat`:
+
+- `start 0` to `start k-1`: a trace of that many steps from an initial state to a state that
+  violates a claim.
+- `step`: `k` consecutive states that satisfy the claims, and then a step to a state that violates
+  one.
+- `no start raises`, for `evaluation`: an initialisation that raises, or produces a value outside
+  its type.
+- `every size starts`, with symbolic constants: allowed values that have no initial state.
+
+These must be `sat`:
+
+- `some start`, for `evaluation`: an initial state, at any size.
+- `sizes`, with symbolic constants: values at which no assumption is false.
+- `every size starts`, with concrete constants: an initial state.
+
+If every query has the required answer, the `claims` are proved for the model given by `parameters`.
+With symbolic constants, they are proved for every model that satisfies the assumptions.  A query
+assumes only that each assumption is true or raises.
 """
 
 from __future__ import annotations

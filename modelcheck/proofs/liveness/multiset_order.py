@@ -11,6 +11,10 @@ rank is lexicographically greater.
 This module is trusted: there must be no infinite chain of ever later messages.  Sorts are finite,
 and `_integer_levels` caps integers at the limit.  A new kind of level needs such an argument too.
 
+A level is an integer that moves towards a bound, or an `Ordered` identifier that moves upwards, or
+round a ring to another attribute.  A reply that keeps the level must come later in the union, or be
+in a later field.  With queues, no class of message may lead back to itself.
+
 Tests: tests/unit/proofs/test_termination_measures.py.  Certificates store the descriptions and
 formulas of their measures, which tests/golden/test_released_proofs.py checks.
 """

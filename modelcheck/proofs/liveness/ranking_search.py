@@ -19,6 +19,9 @@ Msg" is, and becomes the first entry.  A `receive` that keeps `delivered` relays
 
 The search is untrusted, since `rule` asks these questions again.  A mistake can only cost a proof.
 
+The search may find no ranking for a process with nested loops.  A counter that is tested with `!=`
+needs a lemma that bounds it, such as `m.hop <= len(Node)`.
+
 Tests: tests/unit/proofs/test_termination_measures.py.
 """
 

@@ -12,6 +12,11 @@ is proved holds of the original, except that `evaluation` no longer says that th
 
 A parameter that has lost a bound still ranges over its type.  The domain that its guard gives would
 omit the arguments for which the code before the guard raises.
+
+Of an `Interval`, only the dependent end is dropped.  On a field that is an integer or a dict of
+integers, a linear bound without a quota stays, and is part of `evaluation`.  A bound without an
+encoding, such as `MaxLen(3)` on a `set[int]`, is dropped later.  With it go every field's `MinLen`,
+`MultipleOf`, `MaxLen` of a set or dict, and bound on a union.
 """
 
 from __future__ import annotations

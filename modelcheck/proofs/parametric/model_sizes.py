@@ -1,6 +1,10 @@
 """The parameters that go with the size of a sort: the constants of `size=N - F`, and quotas.
 
 A quota is a parameter with a value for each element, `K = each(Process, (2, 1, 0))`.
+
+`--for-all Process` and `--for-all N` both mean `Process,N,F`, unless `-p` fixes a constant.  In the
+proof, a quota is any integer for each element.  `max(K.values())` and `min(K.values())` are any
+integers that bound it.  A constant such as `sum(K.values())` or `len(A) * len(B)` is any integer.
 """
 
 from __future__ import annotations

@@ -28,6 +28,9 @@ Soundness, for any `LoopExemption`s, which are therefore untrusted hints:
   raising, in every reachable state of the spec.
 
 `replay` tests the first two on real steps.  Tests: `tests/unit/proofs/test_running_loops.py`.
+
+An exemption needs a parameter of the invariant, or a field of one, to equal a local that the loop
+reads and does not assign.  Otherwise nothing of the invariant is known while the loop runs.
 """
 
 from __future__ import annotations

@@ -14,6 +14,10 @@ The CLI calls `prove_all`.  For each spec, `_prove_spec` takes these steps:
 The limits and Ctrl-C arrive as one of `CANCELLATIONS`.  A method that catches it returns its proofs
 so far.  If one escapes, the attempt is abandoned.  Either way, step 4 adds what earlier phases have
 recorded in the task, and step 5 still runs.
+
+The search of step 1 stays within the constraints.  It ends at 20,000 states, at 200,000 with lemmas
+or `--find`, and at 300 if `--memory` is below 1G.  A claim that it violates gets a shortest trace,
+and is never assumed.  A process that ignores a limit is killed, and then no claim is proved.
 """
 
 from __future__ import annotations

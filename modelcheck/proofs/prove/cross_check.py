@@ -23,6 +23,11 @@ A liveness proof also assumes that an encoded step is real.  `run_to_rest` tests
 
 The walks stay near the initial state.  If they agree with a proof, `BranchProbes` compares the
 branches that they did not take, from constructed states.
+
+The large size is about three times the declared one, plus seven.  A violation of a proved claim at
+any size withdraws all proofs.  The gate prints an evaluation error as a note, and fails if
+`evaluation` is listed as `proved`.  `run_to_rest` walks at the declared and the smallest size, and
+tests only the fair actions with fewer than 256 bindings.
 """
 
 from __future__ import annotations

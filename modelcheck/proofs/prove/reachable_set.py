@@ -13,6 +13,10 @@ in those that it only checks.
 This is the last resort of `inference`, and `--recheck` regenerates it.  R is written as a decision
 diagram.  For a counter that goes 0, 1, 2, 0 and the claim `n < 3`, R is {0, 1, 2} and all three
 queries are unsatisfiable.  Had the search missed 2, the step from 1 would satisfy consecution.
+
+The constraints are accepted only if every one is `@constraint(within=True)`, and are otherwise
+ignored.  A claim that the search violates gets its trace; if that is `evaluation`, R proves
+nothing.
 """
 
 from __future__ import annotations
@@ -72,7 +76,26 @@ def enumerate_states(spec: PreparedSpec, deadline: Deadline) -> StateSpace | Non
 
 @frozen(eq=False)
 class ReachableSetProver:
-    """Proves claims from `space`, which has an expanded state.  Raises: as `encode_within` does."""
+    """Proves claims from `space`, which has an expanded state.
+
+    A proof from the reachable set R has one induction.  The certificate does not store the states,
+    so a recheck searches for R again.  Besides `some start` and `no start raises`, the induction
+    has these obligations, which must be `unsat`:
+
+    - `initiation`: an initial state outside R.
+    - `consecution: ACTION`: a step of the action from R to a state outside R.
+    - `invariants`, `step invariants`: a state of R, or a step from one, that violates a claim.
+    - `evaluation`: a state of R in which a claim or a step raises, or a step exceeds a bound.
+    - `... in any order`: the same error, if every search of a dict or set runs to its end.
+    - `excluded starts`, `excluded steps`: only with `within`.  A first state outside the
+      constraints, in which a claim is false or raises.
+
+    With `within`, the first two cover only the states and steps that satisfy the constraints.  R is
+    written as a decision diagram, through which the variables `the node` and `the label` follow a
+    state.
+
+    Raises: as `encode_within` does.
+    """
 
     spec: PreparedSpec
     space: StateSpace

@@ -61,7 +61,17 @@ _ASSOCIATIVE: Final = frozenset({"and", "or", "+", "*"})
 
 
 def to_smtlib(formulas: Iterable[Formula], comment: str) -> str:
-    """Return a script that asks whether the formulas are jointly satisfiable."""
+    """Return a script that asks whether the formulas are jointly satisfiable.
+
+    With sorts of a fixed size, the logic is `QF_BV` if all constants are concrete.  Otherwise it is
+    `QF_LIA`, or `QF_NIA` if variables are multiplied.  The symbols are named after the spec:
+
+    - `|echoed[ONE]@0|` and `|echoed[ONE]@1|` are a state variable before and after the first step.
+    - `N` is a symbolic constant.
+    - `deliver.value@0` is the argument of the first step, if its action is `deliver`.
+    - `|quotient 1@|` is the result of an integer division, which linear arithmetic cannot express
+      directly.
+    """
     terms = [smt.as_term(formula) for formula in formulas if formula is not True]
     nodes = [*smt.subterms_with_op(_LOGIC_OPERATORS, terms)]
     quotients = [node for node in nodes if smt.is_division_by_constant(node)]
@@ -151,7 +161,9 @@ def _is_linear(node: Term) -> bool:
 def to_quantified_smtlib(formulas: Iterable[Formula], comment: str) -> str:
     """Return a script that asks whether the formulas are jointly satisfiable.
 
-    The text depends only on the structure of the formulas and on the names of their symbols.
+    With sorts of any size, a script has quantifiers.  Its logic is `UFLIA`, or `UFNIA` if variables
+    are multiplied or divided.  Its text depends only on the structure of the formulas and on the
+    names of their symbols.
     """
     printer = _Printer()
     terms = [smt.as_term(formula) for formula in formulas if formula is not True]

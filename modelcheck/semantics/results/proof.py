@@ -199,7 +199,29 @@ class Hints:
 
 @frozen(slots=True)
 class Obligation:
-    """A solver query and the answer that the proof requires."""
+    """A solver query and the answer that the proof requires.
+
+    Each query is a self-contained script.  This program writes them to files, with the required
+    answer in each file name:
+
+    ```python
+    import json
+    from pathlib import Path
+
+    proof = json.loads(Path("proof.json").read_text(encoding="utf-8"))
+    obligations = [*proof["sizes"], *(o for i in proof["inductions"] for o in i["obligations"])]
+    for index, obligation in enumerate(obligations):
+        path = Path(f"obligation-{index:03}.{obligation['answer']}.smt2")
+        path.write_text(obligation["smtlib"], encoding="utf-8")
+    ```
+
+    `cvc5 --strict-parsing obligation-000.sat.smt2` must then print `sat`.  For sorts of any size,
+    also pass `--finite-model-find`, or `--enum-inst` instead if the spec has lists.
+
+    The test suite requires cvc5 to agree with z3 on three counter abstractions and two-phase
+    commit.  On every other proof that a manifest declares for its default model, cvc5 may time out,
+    but must not contradict z3.
+    """
 
     name: str
     answer: ExpectedStatus

@@ -3,6 +3,10 @@
 A condition that reads the previous step (`happened`, `old`) becomes an action. TLA+ formulas are
 invariant under stuttering, and TLC takes actions only as `[]<><<A>>_vars`, `<>[][A]_vars` and,
 in a top-level conjunct, `[][A]_vars`. Other uses are rejected.
+
+After a behaviour terminates, `happened` is false, so a formula also accounts for the condition's
+value in that case.  `<>[][FALSE]_vars` means that the behaviour terminates, and `[]<><<TRUE>>_vars`
+that it does not.
 """
 
 from __future__ import annotations

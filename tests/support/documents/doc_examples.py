@@ -39,8 +39,7 @@ GUIDES = (
     "how-to/from-tla.md",
     "how-to/mutate.md",
     "how-to/proofs.md",
-    "how-to/sweep.md",
-    "explanation/byzantine.md",
+    "reference/proofs.md",
     "explanation/soundness.md",
     "reference/layers.md",
     "reference/guarantees.md",
@@ -51,6 +50,7 @@ PAGES = [
     WORKED_EXAMPLE,
     REAL_CODE,
     *(DOCS / name for name in GUIDES),
+    ROOT / "tests/docs/byzantine_sessions.md",
 ]
 
 _BLOCK = re.compile(r'^```(\w+(?: title="logs/\S+")?)\n(.*?)^```$', re.MULTILINE | re.DOTALL)

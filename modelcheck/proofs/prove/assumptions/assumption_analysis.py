@@ -8,6 +8,8 @@ for sorts.  For example, drop `N > 3 * F` and run Houdini and the induction agai
 still proved, the assumption is not needed.  If not, bounded model checking looks for a violation at
 small values where it is false: first with `N >= 3 * F`, to show that the bound is tight, and then
 without.  None of this changes a verdict.
+
+The bounded check covers traces of up to eight steps, and values up to ten.
 """
 
 from __future__ import annotations

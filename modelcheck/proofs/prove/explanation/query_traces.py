@@ -13,6 +13,12 @@ lemma that is not known to be false, or users would be asked for one that they h
 Queries are about the *proof form*: the spec with extra fields, and with some actions split at their
 loops into *fragments*.  What the trace cannot show of that becomes a remark.
 
+The remarks form the row `in the proof`.  It has the arguments for which a temporal claim is
+pending, constants such as `one(Node)`, the loop at which the step starts or ends, and each
+invariant that is not assumed in full.  It also has any count that the proof keeps for a list, which
+may disagree with the list that is shown.  If z3 finds no small state, the report names only the
+sizes and the step.
+
 Tests: `tests/unit/proofs/test_failure_explanations.py`.
 """
 

@@ -19,6 +19,15 @@ them.  These differences are legitimate, and ignored:
   them, and others cannot represent the result.
 - CPython raises, but `evaluation` is not proved, or the error may depend on the order of a search.
 - The formulas disable a timeout.  The probe has not checked that all other actions are disabled.
+
+The report counts the result, as in `compared 14 of 16 branches`.  The branches are the actions, the
+`case`s, and both arms of each `if`, `while` or filter that a step has reached.  A test does not
+count if a component's configuration fixes it, or if it only leads to an error.
+
+With `--for-all`, integer parameters grow to twice the constant in a missed test, up to 1,000, or
+less if the state is large.  Sorts grow only to the large size of `cross_check`, so a branch that
+needs more elements is never compared.  `--cross-check STEPS` scales the budget.  There are no
+probes in `mc bmc`, for a spec with processes, or for a file that can be executed only once.
 """
 
 from __future__ import annotations

@@ -65,6 +65,7 @@ OVER_BUDGET_NOTE: Final = (
 )
 _BRIEF_TRANSITIONS: Final = 300
 _MAX_OPTIONS: Final = 100_000
+"""A model is not searched briefly if a `range` or `subsets` seems to have more values."""
 
 
 def instantiate_spec(spec: PreparedSpec, values: ParameterValues) -> PreparedSpec:

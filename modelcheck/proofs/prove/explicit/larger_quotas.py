@@ -6,6 +6,9 @@ and a proof covers any such integers.  "A node sends at most once" may hold only
 
 A refuted claim is neither tried nor assumed, so nothing here can make a false proof.
 
+Other searches for counterexamples use the declared quota, cut or repeated to fit the size.  Every
+trace is replayed on the class as it is written.
+
 Tests: `tests/unit/proofs/test_proof_form.py`.
 """
 

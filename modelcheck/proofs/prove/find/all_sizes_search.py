@@ -17,6 +17,14 @@ they refute none, a lemma is missing, and the next round has one more node.
 
 The search ends when every claim is proved or abandoned, when no sort can grow, or after five
 rounds.  `trials.best` never gets worse, so it can be stopped at any time.
+
+A lemma of `_SizeSearch` is a clause of at most six predicates:
+
+    membership, keys of partial dicts, comparisons      seq[m] < next[p][q]
+    the tests and limits of guards, claims and `@init`  len(faulty) <= F
+    sizes of sets, and the spec's integer literals      len(seen[p]) < 2
+    `any` over a relation, or records by <= 3 elements  any(m.key == k for m in moving)
+    `any`, or a guard's quorum, over one or two tests   any(k in asked[p] and db[k] == v for k ...)
 """
 
 from __future__ import annotations

@@ -7,6 +7,11 @@ has a limited effort, and if claims stay open, the search starts again with the 
 
 All sorts are symbolic in the search, even those that `--for-all` does not name.  Those keep their
 declared size.  That gives one short lemma about a `value: Value`, instead of one for each value.
+
+A lemma has at most five tests, and three variables of each sort.  A test is a membership, a key, a
+comparison, or a count that a guard makes.  The conclusion may also be "some node has both of these"
+or "a quorum has both, or is faulty", with any threshold of the guards.  The search needs a size of
+at most seven elements that the assumptions allow, and counters that start between -1 and 3.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ A CTI is a step from a state that satisfies the invariants to one that does not.
 takes each part of a state from one of two samples: `holders` from one and `free` from another may
 give a state that no trace reaches, and from which a step breaks mutual exclusion.  `_focus` then
 selects the fields that the step and the claim use, and up to four lemmas, for the report.
+
+Those lemmas may be unproved.  If the search has met a state that no lemma of its forms excludes,
+that state is shown.  `--full` and `--json` print every field and lemma.
 """
 
 from __future__ import annotations

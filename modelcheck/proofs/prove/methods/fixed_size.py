@@ -14,6 +14,11 @@ For example, let claim A need the lemma L, and claim B need A.  Houdini proves L
 first, it fails in the first round, in which A is proved; the second round proves B.  The outline is
 [L], [A], [B].  The rounds end when one proves nothing new.  Claims that need each other are left
 over, and get a Houdini run of their own (`_prove_mutually`).
+
+An invariant costs no query for an action that writes nothing that it reads, counting helpers and
+`possible(...)`.  This *frame rule* does not apply to step invariants, `evaluation` or certificates.
+With more than 32 claims, those that need one step are proved in bulk; each other claim takes time
+in proportion to the whole spec.
 """
 
 from __future__ import annotations

@@ -23,6 +23,10 @@ system, and has no lemmas and no lists, so the last strategy applies.
 IC3 proposes lemmas such as `not (self.free and c in self.holders)`, and induction proves them and
 mutual exclusion.  That settles every claim, so the reachable set is not tried.
 
+A printed lemma may need editing, for example if it builds a record whose constructor takes only
+keywords or checks its arguments.  It still counts for the proof, with a note, but there is no
+certificate until the user pastes it.
+
 To add a strategy, write a function from `_Problem` to `Attempt | None`, and give it a row in
 `_STRATEGIES`.  Its search belongs in `find/`.
 """

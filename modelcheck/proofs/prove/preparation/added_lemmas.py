@@ -11,6 +11,7 @@ fit a closed list of syntax, names and calls, and afterwards the rest of the spe
 
 It refuses `self.holders.pop()`, since `pop` is not in `_METHODS`, and a lemma named `grant` if the
 class has that member.  An accepted lemma may still be false: it is proved like any claim.
+`instantiate_spec` keeps the lemmas at other sizes.
 """
 
 from __future__ import annotations
@@ -74,7 +75,22 @@ def add_inferred_lemmas(spec: PreparedSpec, lemmas: Iterable[InferredLemma]) -> 
 def add_lemmas(spec: PreparedSpec, methods: Sequence[str]) -> PreparedSpec:
     """Load the spec again with `methods` at the end of its class, and with their imports.
 
-    No file changes.  `instantiate_spec` keeps the lemmas at other sizes.
+    A certificate from `--find` carries the source of the inferred lemmas.  A recheck adds them to
+    the spec in memory, and changes no file.  Each has obligations like any invariant, and is
+    assumed only once it is in an induction.  Before anything is executed, each must pass these
+    checks (MC357):
+
+    - It is one `@invariant(lemma=True)` method, and its parameters are of the spec's types.
+    - Its body is a single `return`, or `if premise: return conclusion` followed by `return True`.
+    - Its name is used neither in the class nor in the file.
+    - It reads only its parameters and the spec's fields, types and constants, with operators,
+      literals and comprehensions.
+    - It calls only record constructors, `the`, builtins such as `len`, `all` and `max`, methods
+      that read a container, a process's `at` and `local`, and the histories' methods for lemmas.
+
+    With the lemmas added, the spec must compile to the same fields, actions, assumptions and claims
+    as before, and must have an encoding.
+
     Raises: `InvalidLemmaError`.
     """
     if not methods:

@@ -16,6 +16,15 @@ certificate.  So a proof and its recheck must declare them in the same order:
 
 A recheck skips the search for a ranking, so that search works on a separate copy of the encoding.
 
+An invariant with a `frozenset` parameter is proved for one arbitrary set at a time.  Its induction
+may assume it only for that set, and so may other claims with a parameter of the same name.  It
+therefore says nothing about a set that is computed from the state.
+
+A claim without an encoding is never assumed.  `evaluation` is then proved only if the condition
+under which that claim raises has an encoding.  There, a sum or product without one stands for any
+integer, though errors in its operands still count.  With `--property`, every claim is encoded, but
+another is tried only if a proof cites it.
+
 Tests: `tests/cli/test_prove_liveness.py`; `tests/golden/test_released_proofs.py` for the order.
 """
 

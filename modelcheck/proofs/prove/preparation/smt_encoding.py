@@ -13,6 +13,10 @@ is narrowed to two.  Exceeding that bound is an evaluation error, so a proof in 
 counts only together with one of `evaluation`; `EncodingLimits` sees to that.
 
 This file also turns the errors of both encoders, this and the first-order one, into MC356.
+
+The states are listed without symmetry or constraints, up to 100,000, and `--recheck` lists them
+again.  Nothing is inferred with symbolic constants.  `mc bmc` instead raises a bound as its traces
+need, and then stops at an evaluation error even with `--keep-going`.
 """
 
 from __future__ import annotations

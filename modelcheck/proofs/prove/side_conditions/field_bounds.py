@@ -21,6 +21,10 @@ dropped, and the lower one is proved.  Then `taken != -1` is proved again, and `
 
 A claim is void until a step shows otherwise, so a step that fails or is skipped only loses proofs.
 
+The report lists every unproved bound, whether or not a given claim needs it.  A bound cannot be
+dropped if the spec has no encoding without it, or if a parameter ranges over the class that
+declares it.  Nor can the lower bound 0 of a `Counter`.  A `@constraint` proves no bound.
+
 Tests: `tests/verdicts/test_bounds_in_proofs.py`.
 """
 

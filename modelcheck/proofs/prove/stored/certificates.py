@@ -1,10 +1,11 @@
 """Read and write proof certificates as deterministic JSON with a digest.
 
-See docs/reference/certificates.md for the schema, and for what a certificate claims.
+`serialize_certificate` documents the format, and docs/reference/certificates.md is generated from
+it and from the writers of the obligations.
 
-The digest is the SHA-256 of the JSON without it.  A file is read by parsing it, serialising it
-again and comparing the texts, which also detects unknown keys and any other change of form.  That
-guards only against accidents, since anyone can compute a digest: `recheck` decides validity.
+A file is read by parsing it, serialising it again and comparing the texts, which also detects
+unknown keys and any other change of form.  That guards only against accidents, since anyone can
+compute a digest: `recheck` decides validity.
 """
 
 from __future__ import annotations
@@ -34,7 +35,58 @@ _MAX_ELEMENTS: Final = 1000
 
 
 def serialize_certificate(certificate: proof.Certificate) -> str:
-    """Serialise a certificate to deterministic JSON, including its digest."""
+    """Serialise a certificate to deterministic JSON, including its digest.
+
+    A certificate is UTF-8 JSON, indented by one space.  It contains no timestamps and no absolute
+    paths.  Only with sorts of any size or `--find` can the lemmas and axioms differ between runs.
+    There are five versions:
+
+    - Version 1 is an older form of version 2, without the obligation `every size starts`.
+    - Version 2 is for sorts of a fixed size.  Integer constants may be symbolic.
+    - Version 3 is for sorts of any size.
+    - Version 4 is version 2 or 3 with inferred lemmas.
+    - Version 5 is for a proof from the reachable set.
+
+    The keys come in this order:
+
+    - `schema`: `modelcheck/certificate/` and the version.
+    - `spec`: the spec's file and class, such as `specs/all_n/bracha.py::BrachaCounters`.  The path
+      is relative to the working directory.  A file outside it has only its name.
+    - `spec_hash`: as in the JSON report.
+    - `parameters`: those given on the command line, by name, as typed.
+    - `presumed_integers`: only if the compiled spec relies on run-time checks, such as that a
+      number in an f-string is in a table.  It lists the integers in those tables.  A recheck
+      requires that these checks never fail, even without this key.
+    - `for_all`: the symbolic constants and the sorts of any size.
+    - `assumptions`: the assumptions about them, by name.  Every proof assumes these.
+    - `lemmas`: only in version 4.  The source of each inferred lemma, by name.
+    - `states`: only in version 5.  The size of the reachable set.
+    - `within`: only in version 5.  The constraints beyond which nothing is proved.
+    - `exemptions`: only if an invariant is false inside a loop.  Each has the `claim`, the `loop`,
+      and the `matches` of the claim's parameters to locals.  Any choice is sound.
+    - `eliminates_loops`: only if a loop over a short list, or one that only adds to collections, is
+      one step.  Without the key, each iteration is a step.  Either is sound.
+    - `unrolls_constants`: only if a loop over a short constant tuple, list or `range` is one step
+      too.
+    - `extends_claims`: only if a claim visits a dict in the order of its keys, or compares
+      `log.count(m)` with 0 or 1 for a list that is not an append-only field.  Without the key, that
+      claim is left out.
+    - `liveness`: only with temporal claims.  It has the `claims` tried, the `ranking` of measures
+      and actions, and the fair actions that `never_stutter`.  These hints only select obligations,
+      so any choice is sound.
+    - `claims`: the proved lemmas, claims and `evaluation`, in source order.
+    - `not_proved`: the claims that were not proved or not selected.
+    - `sizes`: the obligations that the assumptions are satisfiable, if constants are symbolic, and
+      that every size has an initial state.
+    - `inductions`: a list of objects with `claims`, `k` and `obligations`.
+    - `digest`: `sha256:` and the SHA-256 of the file's text without this key.
+
+    An obligation has a `name`, the required `answer`, and the query under `smtlib`.  With sorts of
+    any size, it also has its `lemmas` and `axioms`, if any.
+
+    The claims of an induction include the built-in lemmas.  `bounds of echoed` says that the field
+    stays within its bounds, and `every key of echoed` that the dict has all of its keys.
+    """
     content = _certificate_to_json(certificate)
     digest = hashlib.sha256(_dump_json(content).encode()).hexdigest()
     return _dump_json({**content, "digest": f"sha256:{digest}"})

@@ -1,21 +1,13 @@
 """Build proof certificates, and recheck their obligations with a fresh solver.
 
 A certificate is regenerated from the spec and compared.  Only its outline is taken as given: which
-claims are proved together, in which order, and with which `k`.  Its inferred lemmas are added to
-the spec first, and need obligations like any claim.  A reachable set is searched for again.
-
-`recheck_certificate`, which is `mc prove --recheck`, takes five steps:
-
-1. Read the file and check its digest.  Load the spec, and check its hash.  That may differ if the
-   spec uses bundled components, whose source a release may change; step 3 then decides.
-2. Add the certificate's lemmas, and build a certificate with the same outline.
-3. Compare the two.  The stored one may also equal what an earlier release would have written.
-4. Give z3 each regenerated obligation, as SMT-LIB text.
-5. Unless `evaluation` is among the claims, prove the bounds that they assume (`field_bounds`).
+claims are proved together, in which order, and with which `k`.  `recheck_certificate`, which is
+`mc prove --recheck`, lists the five steps.
 
 The stored formulas are never solved.  So a file in which an obligation is replaced by
 `(assert false)`, with a new digest, fails in step 3 (MC361).  One that omits a necessary lemma
-consistently passes step 3, and fails in step 4 (MC362).  Only step 5 may search for lemmas.
+consistently passes step 3, and fails in step 4 (MC362).  Only step 5, in `field_bounds`, may search
+for lemmas.
 """
 
 from __future__ import annotations
@@ -195,6 +187,33 @@ def recheck_certificate(
     path: Path, spec: str | None, timeout_s: float | None, search_lemmas: LemmaSearch | None = None
 ) -> RecheckResult:
     """Check the certificate at `path` against `spec`, or else the spec that it names.
+
+    A recheck takes these steps in order, and stops at the first failure:
+
+    1. The file must be a certificate (MC357), and unmodified (MC358).  Line endings and a
+       byte-order mark are ignored.
+    2. The spec must be the one that the certificate names (MC359), and unchanged (MC360).  If it
+       has moved, run `mc prove SPEC --recheck proof.json`.  A release may change the hash of a spec
+       that uses bundled components or histories, so for such a spec the next step decides.
+    3. The certificate is regenerated from the spec, and the text must be identical (MC361).  Only
+       the outline is taken from the file: the grouping and order of the claims, which are derived,
+       each `k`, and the inferred lemmas.  An obligation's `lemmas` must be invariants of the same
+       or an earlier induction, and its `axioms` must be instances of the three schemas.
+    4. A fresh solver must give the required answer to each obligation (MC362).
+    5. The obligations assume the declared bounds.  Unless `evaluation` is among the claims, the
+       recheck proves those bounds, or the claims without them (MC362).  This applies to every
+       version.
+
+    Anyone can recompute the digest, so it detects only accidents.  Steps 3 and 4 detect tampering.
+
+    If `--time` expires or the solver returns unknown, the result is inconclusive.  That can happen
+    to a correct proof, since quantified obligations may be undecidable.  z3 is restarted with
+    different seeds for about 40 seconds, and then gets the remainder of `--time`, if given.
+
+    Step 3 also accepts three texts of earlier releases: version 1, one in which an assumption that
+    raises counts as false, and one that skips a guard's member beyond a bound of the parameter's
+    type.  Step 4 always checks today's obligations, including those that such a text lacks.  So
+    write an old certificate again before you give it to another solver.
 
     Raises: `ConfigError` if it is unreadable or modified (MC357, MC358), belongs to another or a
     changed spec (MC359, MC360), or is not a proof (MC361, MC362); `SpecError`.
