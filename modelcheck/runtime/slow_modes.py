@@ -25,26 +25,48 @@ class SlowMode(Enum):
     """
 
     REFLECTION = "this may use all fields at once, so no step is memoised", "do without it"
+    """`vars`, `__dict__`, or `del` of a field."""
     OPAQUE_MODULE = (
         "this module is not analysed and might be given the spec, so no step is memoised",
         "define what you use of it in the spec's file, and remove the import",
     )
+    """A standard module such as `unittest.mock`, if a class passes `self` or a component on."""
 
     # Runs are memoised by whole objects, and not by their attributes (`tier/attributes.py`).
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
+    """A way around attribute lookup.
+
+    These are `__getattribute__`, `__getstate__`, `getattr_static`, `runtime_checkable`, `eval`,
+    `exec`, `gc`, `ctypes`, `weakref` and assignment to `__class__`.  If the spec also passes `self`
+    on, no step is memoised.
+    """
 
     # States cannot share one interned object for equal records (`tier/heap.py`).
     IDENTITY = "a test of identity makes each step copy its records", "compare a key with `==`"
+    """`id`, or `is` on a tuple, a frozen record, a number or a string; sometimes any `is`."""
     FROZEN_WRITES = "this may change frozen records, so each step copies them", "use `replace`"
+    """`object.__setattr__` outside a constructor."""
     PACKAGE = "this package is not analysed, so each step copies its records", "do without it"
+    """An imported third-party package.
+
+    `attrs`, `sortedcontainers` and packages for logging, metrics and tests do not count.  Objects
+    are also read whole.  If the spec passes `self` or a component on, no step is memoised.
+    """
 
     # Steps run again: with the sharing, or with sets or dicts in reverse (`tier/steps.py`).
     SHARING = (
         "`{step}` leaves a mutable `{cls}` in two places",
         "keep its key, or use an immutable type, such as a `@dataclass(frozen=True)`",
     )
+    """A mutable object in two places, such as a field and a local at a `yield`.
+
+    The state is expanded again for each way of sharing.  A subclass of a frozen dataclass needs its
+    own decorator.
+    """
     MIRRORS = "a dict takes the order of a set, so later steps run twice", "loop over `sorted(...)`"
+    """A dict that is filled from a set, and whose order is observed."""
     TIES = "a dict gets values that are equal but distinct, so steps run twice", "use a list"
+    """Values such as `1` and `1.0` in one dict."""
 
 
 EAGER_MODES = frozenset({SlowMode.REFLECTION, SlowMode.OPAQUE_MODULE})

@@ -1,4 +1,4 @@
-"""The table of what each path supports is true, and a refusal gives the path's own reason."""
+"""The table of the commands that need a compiled spec is true, and a refusal gives its reason."""
 
 from __future__ import annotations
 
@@ -10,8 +10,27 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.runner.spec_loading import prepare_single_spec
 
-PAGE = Path(__file__).parents[2] / "docs" / "reference" / "paths.md"
-ROWS = dict(re.findall(r"(?m)^\| `mc (.*)` \| (.*) \|$", PAGE.read_text("utf-8")))
+PAGE = Path(__file__).parents[2] / "docs" / "reference" / "language" / "not-compiled.md"
+ROWS = re.findall(r"(?m)^\| (`mc .*) \| (\w+) \| (\w+) \|$", PAGE.read_text("utf-8"))
+CELLS = {
+    name: {"native": compiled, "presumed": compiled, "accelerated": other, "tier": other}
+    for names, compiled, other in ROWS
+    for name in re.findall(r"`(?:mc )?(.*?)`", names)
+}
+CELLS["--engine native"] = CELLS["--store"] | {"accelerated": "yes"}  # as the page's text says
+COMMANDS = {
+    "check": "check",
+    "--hunt": "check --hunt --time 1",
+    "simulate": "simulate",
+    "--engine native": "check --engine native",
+    "--store": "check --store FOLDER",
+    "mutate": "mutate --workers 1",
+    "doc": "doc",
+    "dump": "dump",
+    "bmc": "bmc --max-depth 2",
+    "prove": "prove",
+    "export": "export",
+}
 SPEC = """
 from modelcheck import Spec, action, invariant
 
@@ -35,22 +54,20 @@ STATEMENTS = {
     "accelerated": "self.seen[self.count] = True; self.count = list(self.seen)[0]",
     "tier": "self.count = int(self.count * 0.5)",
 }
-LIMITS = {"check --hunt": "--time 1", "bmc": "--max-depth 2", "mutate": "--workers 1"}
 
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("path", STATEMENTS)
-@pytest.mark.parametrize("command", ROWS)
+@pytest.mark.parametrize("command", COMMANDS)
 def test_a_command_takes_the_paths_in_its_row(command, path, tmp_path, monkeypatch, capfd):
     monkeypatch.chdir(tmp_path)
     Path("jobs.py").write_text(SPEC.replace("STATEMENT", STATEMENTS[path]), encoding="utf-8")
     needs_nothing = not prepare_single_spec("jobs.py", ()).loaded.reasons
     assert needs_nothing == (path == "native")
-    code = run([*command.split(), "jobs.py", *LIMITS.get(command, "").split()])
+    code = run([*COMMANDS[command].split(), "jobs.py"])
     text = " ".join("".join(capfd.readouterr()).split())
     is_refused = "MC299" in text or "cannot use `--store`" in text
-    cells = dict(zip(STATEMENTS, ROWS[command].split(" | "), strict=True))
-    assert cells[path] == ("no" if is_refused else "yes"), text
+    assert CELLS[command][path] == ("no" if is_refused else "yes"), text
     if is_refused:
         assert ("may depend on an iteration order" in text) == (path == "accelerated"), text
         is_not_compiled = "without compiling" in text or "is not compiled, so it cannot" in text

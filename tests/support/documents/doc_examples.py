@@ -32,7 +32,7 @@ GUIDES = (
     "reference/language/refinement.md",
     "reference/language/components.md",
     "reference/language/compiled-subset.md",
-    "reference/language/python-tier.md",
+    "reference/language/not-compiled.md",
     "how-to/byzantine.md",
     "how-to/cookbook.md",
     "how-to/faults.md",
