@@ -32,7 +32,7 @@ class SlowMode(Enum):
     )
     """A standard module such as `unittest.mock`, if a class passes `self` or a component on."""
 
-    # Runs are memoised by whole objects, and not by their attributes (`tier/attributes.py`).
+    # Runs are memoised by whole objects, and not by their attributes (`tier/state/attributes.py`).
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
     """A way around attribute lookup.
 
@@ -41,7 +41,7 @@ class SlowMode(Enum):
     on, no step is memoised.
     """
 
-    # States cannot share one interned object for equal records (`tier/heap.py`).
+    # States cannot share one interned object for equal records (`tier/state/heap.py`).
     IDENTITY = "a test of identity makes each step copy its records", "compare a key with `==`"
     """`id`, or `is` on a tuple, a frozen record, a number or a string; sometimes any `is`."""
     FROZEN_WRITES = "this may change frozen records, so each step copies them", "use `replace`"
