@@ -218,6 +218,17 @@ def least(
 
     With `key`, compare its results instead.  With `by_index`, symmetric sorts are ordered too: a
     search that meets such a choice among several items starts again without symmetry reduction.
+    `mc export` refuses `by_index`, and `mc prove` must show that there is never more than one item.
+
+    The order is:
+
+    1. `None`.
+    2. Integers and Booleans, then strings, each by `<` and with the enums that derive from them.
+    3. Other enums, ordered sorts, dataclasses and named tuples: by class name, then by position or
+       field by field.
+    4. Tuples, lists and deques: shorter first, unlike `min`, then item by item.
+    5. Sets: smaller first, then by their sorted elements.
+    6. Dicts and Maps: smaller first, then by their sorted keys, then by the values of those.
 
     Raises: `ValueError` if there is none, or if different items have the least key; `TypeError` if
     one contains an object that is not a value of the language or, without `by_index`, an element

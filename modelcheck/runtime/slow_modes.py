@@ -34,11 +34,10 @@ class SlowMode(Enum):
 
     # Runs are memoised by whole objects, and not by their attributes (`tier/state/attributes.py`).
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
-    """A way around attribute lookup.
+    """`__getattribute__`, `eval`, `weakref`, or another way around attribute lookup.
 
-    These are `__getattribute__`, `__getstate__`, `getattr_static`, `runtime_checkable`, `eval`,
-    `exec`, `gc`, `ctypes`, `weakref` and assignment to `__class__`.  If the spec also passes `self`
-    on, no step is memoised.
+    The others are `__getstate__`, `getattr_static`, `runtime_checkable`, `exec`, `gc`, `ctypes` and
+    assignment to `__class__`.  If the spec also passes `self` on, no step is memoised.
     """
 
     # States cannot share one interned object for equal records (`tier/state/heap.py`).

@@ -10,13 +10,13 @@ from textwrap import indent
 from typing import Final, NamedTuple
 
 IMPORTS: Final = """
-import bisect, copy, enum, itertools, logging, math, operator
+import bisect, copy, enum, itertools, math, operator
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from typing import ClassVar, NamedTuple
-from modelcheck import Spec, Symmetric, action, fail, least, one, oneof, the
+from dataclasses import dataclass, field, replace
+from typing import Generic, Literal, NamedTuple, NewType, TypedDict, TypeVar
+from modelcheck import Map, Spec, Symmetric, action, fail, least, one, oneof
 """
 CLASSES: Final = """\
 class Node(Symmetric, size=2): ...
@@ -54,6 +54,7 @@ class Case(NamedTuple):
     statement: str
     body: str
     definitions: str = ""
+    fields: str = ""
 
     @property
     def is_limit(self) -> bool:
@@ -66,13 +67,52 @@ class Case(NamedTuple):
         return self._choose(r"\1")
 
     def source(self) -> str:
-        return "\n".join((IMPORTS, CLASSES, self.definitions, SPEC + indent(self.body, " " * 8)))
+        spec = SPEC + indent(self.body, " " * 8)
+        return "\n".join((IMPORTS, CLASSES, self.definitions, spec, indent(self.fields, " " * 4)))
 
     def _choose(self, group: str) -> Case:
-        body, definitions = (_CHOICE.sub(group, code) for code in (self.body, self.definitions))
-        return Case(self.statement, body, definitions)
+        parts = (self.body, self.definitions, self.fields)
+        return Case(self.statement, *(_CHOICE.sub(group, code) for code in parts))
 
 
+_TYPES: Final = (
+    Case(
+        "A field may be a `bool`, an `int`, a `str`, a `NewType` of `int` or `str`, a `Literal`, "
+        "an enum, a sort, a record, or a union of disjoint types. Without bounds, compiled code "
+        "makes room for the values that occur. CPython takes over if an integer needs more than "
+        "60 bits, or a collection outgrows 4,096 elements or more.",
+        "self.owner = node",
+        "Term = NewType('Term', int)",
+        "term: Term = Term(0)\nphase: Literal['idle', 'busy'] = 'idle'\nowner: Node | None = None",
+    ),
+    Case(
+        "It may also be a `set`, `list`, `dict`, `deque`, `defaultdict`, `OrderedDict` or "
+        "`Counter` of these. A member of a set, or a key, may be a `frozenset`, `tuple` or `Map`.",
+        "self.views.add(Map({peer: 0 for peer in Node}))",
+        fields="views: set[Map[Node, int]] = set()\n"
+        "quorums: dict[frozenset[Node], tuple[int, ...]] = {}",
+    ),
+    Case(
+        "Every assignment to a deque field gives it the same constant `maxlen`, or none.",
+        "self.window = deque([], maxlen=<<2|3>>)",
+    ),
+    Case(
+        "A `defaultdict` has a constant default. Its annotation may also say `dict`.",
+        "self.retries[node] += 1",
+        fields="retries: dict[Node, int] = defaultdict(int)",
+    ),
+    Case(
+        "An `OrderedDict`'s `move_to_end`, and the result of its `popitem`, need immutable values.",
+        "self.cache[0] = <<Job()|1>>\nkey, value = self.cache.popitem()",
+        fields="cache: OrderedDict[int, <<Job|int>>] = OrderedDict()",
+    ),
+    Case(
+        "An enum has its usual attributes, lookups, methods and properties. A `Flag` does not "
+        "compile.",
+        "self.n = oneof([Mode.R, Mode.W]).value",
+        "class Mode(enum.<<Flag|Enum>>):\n R = 1\n W = 2",
+    ),
+)
 _STATEMENTS: Final = (
     Case(
         "Assignments may be annotated, chained, augmented or unpacking.",
@@ -205,6 +245,16 @@ _COLLECTIONS: Final = (
         "or deleted.",
         "if self.log * 2 < [*self.log, 1] + [2]: del self.log[:1]\nself.log[1:] = [3]",
     ),
+    Case(
+        "`Counter.subtract`, `chain.from_iterable` and `zip(*rows)` compile too.",
+        "self.bag.subtract(self.log)\nrows = [(1, 2), (3, self.n)]\n"
+        "self.log = list(itertools.chain.from_iterable(zip(*rows)))",
+        fields="bag: Counter[int] = Counter([0, 1])",
+    ),
+    Case(
+        "`deepcopy` needs a value in which no parts are shared.",
+        "job = Job()\nself.queue = copy.deepcopy([job, <<job|Job()>>])\nself.queue[0].runs = 1",
+    ),
     Case("A slice has a literal step.", "self.log = self.log[::<<self.n + 1|2>>]"),
     Case("`index` takes no start or stop.", "self.n = self.log.index(1<<, 1|>>)"),
     Case("A deque with a `maxlen` has no `insert`.", "self.<<window|backlog>>.insert(0, 1)"),
@@ -257,9 +307,65 @@ _RECORDS: Final = (
         "def handle(n): return n + 1, [n]",
     ),
     Case(
-        "An enum compiles, but a `Flag` does not.",
-        "self.n = oneof([Mode.R, Mode.W]).value",
-        "class Mode(enum.<<Flag|Enum>>):\n R = 1\n W = 2",
+        "The fields of a frozen record have immutable types. A dataclass that is not frozen may "
+        "hold collections, but cannot be in a set, a key or an action's parameter.",
+        "self.sent.add(Batch(<<[1]|(1,)>>))",
+        "@dataclass(frozen=True)\nclass Batch:\n items: <<list[int]|tuple[int, ...]>>",
+        "sent: set[Batch] = set()",
+    ),
+    Case(
+        "A dataclass may have defaults, `__post_init__` and subclasses. Unless it is frozen, it "
+        "may have `eq=False`, and a `field(init=False)` that a factory or `__post_init__` sets. It "
+        "has no `InitVar`, `compare=False` or `__init__` of its own.",
+        "self.n = Lease(1).term",
+        "@dataclass\nclass Lease:\n term: int = field(default=0<<, compare=False|>>)",
+    ),
+    Case(
+        "`replace` needs a dataclass without `__post_init__`.",
+        "self.n = replace(Lease(1), term=2).term",
+        "@dataclass\nclass Lease:\n term: int\n"
+        " def <<__post_init__|advance>>(self): self.term += 1",
+    ),
+    Case(
+        "A plain class is a mutable record, if `__init__` assigns its fields on every path, itself "
+        "or through methods in the same file. `__init__` must not pass `self` on, and the only "
+        "base from a library is `ABC`. Instances cannot be compared or hashed.",
+        "self.n = int(<<Lease(1) == Lease(self.n)|Lease(1).term == self.n>>)",
+        "class Lease:\n def __init__(self, term: int): self.term = term",
+    ),
+    Case(
+        "A `TypedDict`, or a dict with literal string keys, is a record. It has subscripts, `get` "
+        "and `in`, also with a computed key, and `update`, `{**m, 'k': v}`, `dict(m, k=v)` and "
+        "mapping patterns. Its keys cannot be added, deleted or iterated. It can be an action's "
+        "parameter if its values are immutable and are never assigned.",
+        "<<del self.row['term']|self.row['term'] += 1>>",
+        "class Row(TypedDict):\n term: int\n owner: str",
+        "row: Row = {'term': 0, 'owner': 'a'}",
+    ),
+    Case(
+        "A record class may be `Generic`, if its type arguments have no bounds. All its instances "
+        "share one inferred type, and a subclass of `Box[Bit]` has the bounds of `Bit`.",
+        "self.box.item += 1",
+        "T = TypeVar('T')\n@dataclass\nclass Box(Generic[T]):\n item: T",
+        "box: Box[int] = Box(0)",
+    ),
+    Case(
+        "A record class may have properties, static and class methods, and may be nested. A call "
+        "dispatches on the actual class. A class may be a constant of the spec, a helper's "
+        "argument, or a pattern such as `case Base():`.",
+        "for voter in self.voters: self.n += voter.vote()",
+        "@dataclass\nclass Voter:\n choice: int = 1\n def vote(self): return self.choice\n"
+        "class Liar(Voter):\n def vote(self): return 0",
+        "voters: list[Voter] = [Voter(), Liar()]",
+    ),
+    Case(
+        "A record may define `__int__` and `+ - * | & ^`, without their reflected and in-place "
+        "forms. Plain classes and unordered dataclasses may also define `__len__`, `__bool__`, "
+        "`__contains__`, `__getitem__` and the ordering operators.",
+        "self.clock = self.clock + Clock(1)",
+        "@dataclass(frozen=True)\nclass Clock:\n ticks: int\n"
+        " def __add__(self, other): return Clock(self.ticks + other.ticks)",
+        "clock: Clock = Clock(0)",
     ),
 )
 _HELPERS: Final = (
@@ -430,6 +536,7 @@ _ALIASING: Final = (
     ),
 )
 CASES: Final = {
+    "Types": _TYPES,
     "Statements and expressions": _STATEMENTS,
     "Numbers and quotients": _NUMBERS,
     "Strings": _STRINGS,

@@ -34,8 +34,8 @@ methods. The next sections give the limits.
 
 ## How to read the examples
 
-Each example is the body of `step` below, after any definitions that it needs. Lines with `-` are not compiled. Lines
-with `+` are the nearest form that is, which may mean something else.
+Each example is the body of `step` below, after any definitions and further fields that it needs.
+Lines with `-` are not compiled. Lines with `+` are the nearest form that is, which may mean something else.
 
 ```python
 {spec}
@@ -52,11 +52,13 @@ A slowdown changes no verdict. A note, and `slowdowns` in JSON, give its line an
 ### When a spec is compiled
 
 Compiled code leaves these steps to CPython, and any step with an evaluation error. A search with symmetry reduction then
-starts again without it.
+starts again without it. In `@init` or a temporal claim, CPython takes over that whole part.
 
 | cause | fix |
 |---|---|
 {bailouts}
+Symmetry reduction is also lost if constants tell all elements of a sort apart. Choose with `oneof` in `@init` instead.
+
 ### When a spec is not compiled
 
 A step is *memoised* if its result is reused in other states.
@@ -73,7 +75,7 @@ _INTERNAL: Final = frozenset({"iteration_keys", "iteration_length"})
 
 
 def render_compiled_subset_page() -> str:
-    constructs = {name: " ".join(text.split()) for name, text in members(SlowMode)}
+    constructs = {name: _summary(text) for name, text in members(SlowMode)}
     return _PAGE.format(
         functions="".join(
             _row(group, ", ".join(f"`{name}`" for name in names))
@@ -93,6 +95,10 @@ def render_compiled_subset_page() -> str:
             for mode in SlowMode
         ),
     )
+
+
+def _summary(docstring: str) -> str:
+    return " ".join(docstring.partition("\n\n")[0].split()).removesuffix(".")
 
 
 def _row(*cells: str) -> str:
@@ -130,5 +136,6 @@ def _example(case: Case) -> str:
 
 
 def _lines(case: Case) -> list[str]:
-    parts = (ast.unparse(ast.parse(code)) for code in (case.definitions, case.body) if code)
+    fields = case.fields and f"class Example(Spec):\n{textwrap.indent(case.fields, ' ')}"
+    parts = (ast.unparse(ast.parse(code)) for code in (case.definitions, fields, case.body) if code)
     return "\n\n".join(parts).splitlines()

@@ -13,8 +13,10 @@ Only the order may change, and only to one that CPython could produce, or a corr
 rejected.  Hence numbers, whose hashes are the same in every process, get no fillers.  A failure to
 find another order loses a test, but changes no state.
 
-Only a `set` is arranged: a `frozenset` cannot be refilled, and states share it by identity.  See
-"Sets on the Python tier" in `docs/explanation/soundness.md` for the orders that are not varied.
+Only a `set` is arranged: a `frozenset` cannot be refilled, and states share it by identity.  Nor is
+the order varied of a set in a global, of one that the step builds or extends, such as `a - b`, or
+of a set of numbers whose order comes from members that it once had.  With more than two members,
+the hash seed may decide whether a dependence is found.
 
 The heap and `graph/copier.py` call `arrange`.  The tests are in
 `tests/verdicts/test_library_state.py`.
