@@ -9,8 +9,9 @@ That is needed for `==`, which ignores the order of every plain dict (`NO_ORDERS
 needed in an *accelerator*: compiled code that must have the same states as the *Python tier*, which
 runs the spec on CPython and stores the order of only some dicts.  An `OrderMask` says which.
 
-The tier's side of this is in `engines/python/tier/heap.py`: `_child_masks` passes the bits down,
-and `child_order` sorts.  `test_a_spec_has_the_states_and_verdicts_of_the_tier` compares the two.
+The tier's side of this is in `engines/python/tier/state/heap.py`: `_child_masks` passes the bits
+down, and `child_order` sorts.  `test_a_spec_has_the_states_and_verdicts_of_the_tier` compares the
+two.
 
 Invariant: `masked_types` and `sort_dicts` pass the same mask to each part of a type.  The first
 finds what needs sorting, which is nothing within an `OrderedDict`.  The second rebuilds just those
@@ -144,6 +145,6 @@ def _sorted_keys(table: Expr, key_type: Type) -> Expr:
     span = table.span
     # The tier puts shorter sequences first, but `Sorted` is lexicographic.
     if find_types(ty.ListType, key_type):
-        raise unknown_order(span, "a dict whose keys the tier sorts by length")
+        raise unknown_order(span, "a dict whose keys contain lists or tuples of any length")
     keys = ex.Keys(table, ty.IterableType(key_type, ordered=False), span=span)
     return ex.Sorted(keys, descending=False, type=ty.ListType(key_type), span=span)
