@@ -159,7 +159,11 @@ DEFAULT_ENGINE_OPTIONS: Final = EngineOptions()
 
 
 def default_workers() -> int:
-    """Return the number of processes for independent jobs: one for each CPU, within memory."""
+    """Return the number of processes for independent jobs: one for each CPU, within memory.
+
+    The CPUs and the memory are those that affinity and cgroup limits leave. Processes that run side
+    by side search on one thread each.
+    """
     return max(1, min(usable_cpus(), available_bytes() // _PROCESS_BYTES))
 
 

@@ -1,6 +1,11 @@
 """Hunt for deep violations beside a long search, whenever that reports its progress.
 
-Once the hunt has a violation, the search gets as much work again to find a shortest trace.
+Once the hunt has a violation, the search gets as much work again to find a shortest trace. A search
+with `--keep-going`, `--store` or `--cluster` is never ended by its hunt.
+
+This hunt is in none of the report's counts, and its memory does not count against `--memory`. It
+tells steps apart only by their position, so its delays are less effective than those of `--hunt`.
+There is none with `--no-hunt`, `--max-states` or `--max-depth`, or in the gate.
 """
 
 from __future__ import annotations

@@ -13,6 +13,12 @@ For example, with `--keep-going` the first search violates the invariant `a` and
 while the invariant `b` and the liveness claim `c` are open. The second search finishes. The result
 has a trace for `a`, says that `b` holds, and leaves `c` inconclusive for lack of memory.
 
+The second search writes nothing to disk, and shares the limits of the first. All the successors of
+a level must fit in memory, so a model whose levels still grow fast gains little. It has no hunt
+beside it, and reports no dead code. Its cross-check aims at the branches that the first search took
+in its first 1,000 levels, and counts only those. The profile describes the first search too. A spec
+that is not compiled never restarts.
+
 Tests: `tests/cli/test_restart.py`.
 """
 

@@ -102,7 +102,11 @@ class NodeLevels:
         yield ctypes.addressof(buffer), len(states)
 
     def snapshot(self) -> dict[int, dict[str, Any]]:
-        """Return the durable snapshot of each shard."""
+        """Return the durable snapshot of each shard.
+
+        `excludedBySlowPath` has, by depth, the states in a run to expand that are outside a
+        constraint after all.
+        """
         return {
             shard: {
                 **runs,

@@ -115,7 +115,17 @@ class Tally:
         )
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object, with states and masks in hexadecimal."""
+        """Return a JSON object, with states and masks in hexadecimal.
+
+        A tally has these keys:
+
+        - `distinct`, `excluded`, `expanded`, `generated`: numbers of states.
+        - `actionCounts`: a count for each action.
+        - `stateHits`, `stepHits`: the least state or step for each bit.
+        - `alwaysEnabled`, `covered`: masks of actions and of probes.
+        - `hasIdleStates`: whether some state may be a hidden deadlock.
+        - `livenessFacts`: the results of the safety checks for liveness.
+        """
         return {
             "distinct": self.distinct,
             "excluded": self.excluded,

@@ -276,6 +276,8 @@ class Node:
     def snapshot(self) -> dict[int, messages.ShardSnapshot]:
         """Make this node's shards durable, and return what `restore` needs.
 
+        A shard's `expanded` says how much of a level is expanded, as `[depth, blocks]` or `null`.
+
         Requires: every candidate has been exchanged, and every bailout handled.
         """
         self._outbox.require_delivered()

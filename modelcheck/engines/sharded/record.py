@@ -177,7 +177,32 @@ class SearchRecord:
         )
 
     def to_json(self) -> dict[str, Any]:
-        """Return a JSON object, with states in hexadecimal."""
+        """Return a JSON object, with states in hexadecimal.
+
+        `search` has these keys:
+
+        - `depth`: the deepest complete level. It is 0 for the initial states, and -1 before them.
+        - `frontier`: the number of states to expand in that level.
+        - `total`: the tally of the complete levels.
+        - `stateHits`: `[bit, depth, state]` for the least state at the least depth that violates a
+          claim or satisfies a cover.
+        - `stepHits`: `[bit, depth, source, target]`, likewise for steps.
+        - `parents`: `[depth, state, predecessor]` for the steps of traces that have been rebuilt.
+        - `idleLevels`: a mask of the levels to search for a hidden deadlock.
+        - `raisers`: what has raised an error.
+        - `slowPath`: the causes and counts of the steps that compiled code left to CPython.
+        - `lostSymmetry`: why symmetry reduction is off, or `null`.
+        - `unmonitoredLevels`: the number of levels, from the first, whose checks for liveness must
+          be repeated. If absent, it is 0.
+        - `isRemonitoring`: whether the shards' `candidates` and `expanded` belong to the deepest of
+          those levels. If absent, it is `false`.
+        - `level`: the open level. It has `isClosing`, the tallies of its `expansion` and `closing`,
+          its `slowPath`, and the `obstacle` that needs a wider layout.
+
+        Bits up to 61 belong to the claims in `numbering`. Bit 62 is a deadlock, 63 a claim that
+        raises, 64 a step that raises, 65 a `@final` method that raises, and 66 a hidden deadlock.
+        The hits of the safety checks for liveness have the bits from 128 on.
+        """
         level, lost = self.level, self.lost_symmetry
         return {
             "depth": self.depth,

@@ -30,7 +30,10 @@ from modelcheck.source.frozen import frozen
 SLICE_S: Final = 0.2
 """The target duration of a call on the nodes."""
 _IDLE_STATE_LIMIT: Final = 100_000
-"""The most idle states that are searched for a hidden deadlock, which happens in memory."""
+"""The most idle states that are searched for a hidden deadlock, which happens in memory.
+
+They are taken from the last level back.
+"""
 
 
 def find_parents(

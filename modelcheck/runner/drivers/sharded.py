@@ -1,4 +1,20 @@
-"""Run the safety search of the native engine on shards, in a store or on a cluster."""
+"""Run the safety search of the native engine on shards, in a store or on a cluster.
+
+The verdicts and the lengths of the shortest counterexamples are those of the search in memory,
+however the work is divided or interrupted. So are the distinct states, generated states and depth
+of a complete search. `docs/how-to/scale.md` has the limits on liveness and hidden deadlocks. These
+differences remain:
+
+- A counterexample may be another shortest one.
+- `--max-states` ends the search after the level that exceeds it.
+- Traces, also those of covers, are rebuilt after the search. A violation gets `OVERTIME_S` past a
+  limit for that. Otherwise a limit in this phase makes the result inconclusive, and the next run
+  goes on with the traces. The claims still hold if the search was exhaustive, met no constraint and
+  found no violation.
+- A cover that raises in one state, and is first reached in another of the same level, always gives
+  an evaluation error. In memory, that depends on which state is found first.
+- The rate in a progress report is the average of this run.
+"""
 
 from __future__ import annotations
 

@@ -147,8 +147,9 @@ def test_a_network_is_split_by_payload_and_its_idle_removals_are_named():
     assert drop.startswith("`drop` only removes from `net`")
     assert deliver.startswith("`deliver` removes some Ack from `net`")
     heading = "Dropping dead messages"
-    assert deliver.endswith(f'receiver will always ignore it (see "{heading}" in the cookbook)')
-    assert f"## {heading}\n" in (DOCS / "how-to" / "cookbook.md").read_text("utf-8")
+    page = "how-to/large-models.md"
+    assert deliver.endswith(f'receiver will always ignore it (see "{heading}" in docs/{page})')
+    assert f"## {heading}\n" in (DOCS / page).read_text("utf-8")
 
 
 def test_a_counter_that_is_copied_into_objects_is_named():

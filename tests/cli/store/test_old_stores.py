@@ -83,7 +83,7 @@ def test_the_documentation_suffices_to_decode_a_store():
     for number, shard in enumerate(saved["shards"]):
         for depth, included, _ in shard["levels"]:
             for state in read_run(store, shard, included):
-                assert names["shard"]([state], len(saved["shards"])) == number
+                assert names["shard_of"]([state], len(saved["shards"])) == number
                 progress, tired, bonus = (
                     state >> each["offset"] & (1 << each["width"]) - 1
                     for each in saved["layout"]["fields"]

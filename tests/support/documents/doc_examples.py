@@ -34,7 +34,6 @@ GUIDES = (
     "reference/language/compiled-subset.md",
     "reference/language/python-tier.md",
     "how-to/byzantine.md",
-    "how-to/cookbook.md",
     "how-to/faults.md",
     "how-to/from-tla.md",
     "how-to/mutate.md",

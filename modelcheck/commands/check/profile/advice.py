@@ -89,7 +89,7 @@ def _discarded_messages(fields: Sequence[Part], steps: Steps) -> Iterator[str]:
             yield (
                 f"`{action}` removes some {', '.join(kinds) or 'members'} from `{field.path}` with "
                 "no other effect: discard a message once its receiver will always ignore it "
-                '(see "Dropping dead messages" in the cookbook)'
+                '(see "Dropping dead messages" in docs/how-to/large-models.md)'
             )
 
 

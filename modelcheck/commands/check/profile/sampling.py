@@ -1,9 +1,10 @@
 """Draw a seeded sample of a search's states, and build the profile from it.
 
 The profile says why a state space is large. `commands/check/command.py` asks for the full one with
-`--profile`, and for a short one when a limit has left no verdict. The sizes of the levels are
-exact. The rest comes from a sample, in three stages: the values of fields (`parts.py`), the actions
-that first reached the states, and advice (`advice.py`).
+`--profile`, and for a short one when a limit or Ctrl-C has left no verdict after 100 states or
+more. The sizes of the levels are exact. The rest comes from a sample, in three stages: the values
+of fields (`parts.py`), the actions that first reached the states, and advice (`advice.py`). Of two
+actions with the same result, the earlier one counts.
 
 For example, the short profile of a million states with 31 scalars each draws 16,000 / 32 = 500 of
 them. Three quarters are uniform over the states. Nearly all of those lie in the last levels, so the

@@ -2,6 +2,10 @@
 
 Ray installs signal handlers, prints, and ends its driver when the head node fails.  In a process
 of its own, none of this affects the coordinator; see `driver_process.py` for the other end.
+
+A search reserves all the CPUs that a node offers to Ray, up to `--workers`, and runs that many
+threads there. It uses at most one node for each shard. The nodes receive LLVM IR, and compile it
+for their own processors.
 """
 
 from __future__ import annotations

@@ -47,7 +47,7 @@ class Checkpoint:
     """The layout of every stored state, including those in `search`."""
     shard_count: int
     depth: int
-    """The deepest complete level."""
+    """The deepest level that the search has begun to fill."""
     search: Mapping[str, Any]
     """The counts, hits and phase of the search, as JSON values."""
     shards: Mapping[int, Any]
@@ -59,7 +59,19 @@ class Checkpoint:
 
 
 def checkpoint_to_json(checkpoint: Checkpoint, file_sizes: Mapping[str, int]) -> dict[str, Any]:
-    """Return the checkpoint in JSON, with the current size of each of its files."""
+    """Return the checkpoint in JSON, with the current size of each of its files.
+
+    `checkpoint` has these keys:
+
+    - `build`: a digest of the checker's source.
+    - `depth`: the deepest level that the search has begun to fill.
+    - `layout`: the layout of every stored state.
+    - `extents`: the integer `ranges`, list `lengths` and collection `sizes` seen so far, from which
+      capacities are chosen.
+    - `files`: the size in bytes of each segment.
+    - `search`: the counts and hits.
+    - `shards`: a list with the runs of each shard.
+    """
     extents = checkpoint.extents
     return {
         "build": source_digest(),
@@ -92,12 +104,15 @@ def checkpoint_from_json(stored: Mapping[str, Any], declared: tuple[Field, ...])
 
 
 # --- Describe a state layout in JSON, so that any release can decode the stored states.
-#
-# The description is complete: it has the position of each field and every type, bound and capacity
-# on which the encoding of `abi.state_layout` depends.
 
 
 def layout_to_json(layout: Layout) -> dict[str, Any]:
+    """Return every position, type, bound and capacity on which `abi.state_layout` depends.
+
+    `layout` has the number of 64-bit `words`, and the `name`, bit `offset`, bit `width` and `type`
+    of each of the `fields`. With `excluded_bit`, the last bit marks the target of a step that a
+    step constraint rejects. All other bits are 0.
+    """
     return {
         "words": layout.words,
         "excluded_bit": layout.has_excluded_bit,
@@ -139,6 +154,32 @@ def layout_from_json(stored: Mapping[str, Any], declared: tuple[Field, ...]) -> 
 
 
 def _type_to_json(type_: Type) -> dict[str, Any]:
+    """Return the description of a type, which determines the encoding of its values.
+
+    | `kind` of type | other keys | encoding, from the lowest bit |
+    |---|---|---|
+    | `none`, `never` | | nothing |
+    | `bool` | | 0 or 1 |
+    | `int` | `low`, `high` | the value minus `low` |
+    | `str` | `members` | the position of the value |
+    | `enum` | `name`, `members` | the position of the value |
+    | `sort` | `name`, `size` | the position of the value |
+    | `record` | `name`, `fields` | each field in turn |
+    | `union` | `members` | the position of the member in canonical order, then its value |
+    | `set` | `element` | a bit for each possible element, by rank |
+    | `map` | `key`, `value` | a presence bit for each possible key, then a value for each |
+    | `list` | `element`, `max_length` | the length, then `max_length` elements |
+    | `bag` | `element`, `max_count` | a count for each possible element |
+
+    A number takes as few bits as its range allows. A collection with a `capacity` is instead a list
+    of at most that many entries. An entry is an element, or a record of a key and its value or
+    count. The entries are in canonical order, unless the collection is a list.
+
+    The rank of a value is its position among all values of its type, in canonical order. First come
+    `None`, Booleans and integers. Strings and the members of enums and sorts follow, by the name of
+    their type. Then come records by name, lists, sets and maps. Records compare field by field.
+    Sets and maps compare by size, and then by their sorted entries.
+    """
     capacity = {"capacity": type_.capacity} if isinstance(type_, bit_widths.SparseType) else {}
     match type_:
         case ty.BoolType():
@@ -237,6 +278,22 @@ class StoreIdentity:
         return None
 
     def to_json(self) -> dict[str, Any]:
+        """Return the index's `identity`.
+
+        `identity` says which search the store holds:
+
+        - `spec`, `parameters`: the name of the spec, and the values of its parameters.
+        - `digest`: a digest of the spec's IR.
+        - `properties`: the selected claims, or `null` for all.
+        - `symmetry`: whether symmetry reduction was requested.
+        - `presumptions`: the compiler's guesses. `integers` lists the integers in its tables of
+          strings; it is empty after a failure that no table fixes, and `null` without guesses.
+          `needs_handlers` says whether a search needs exception handlers that were omitted, and
+          `omits_handlers` whether they are omitted in any case.
+        - `syntax`: a digest of the spec's files without comments, docstrings and layout. It is
+          `null` unless CPython may take steps for which a guess is wrong.
+        - `snapshots`: always `true`. Releases up to 0.5.0 omit it.
+        """
         return {
             "spec": self.module.name,
             "digest": module_digest(self.module),
@@ -262,7 +319,11 @@ class StoreIdentity:
         return "snapshots" not in stored and any(map(_needs_snapshot, loops))
 
     def numbering(self) -> dict[str, list[str]]:
-        """Return the names behind the bit positions and indexes in a checkpoint."""
+        """Return the names behind the bit positions and indexes in a checkpoint.
+
+        `numbering` has the names of the `actions`, `state_claims`, `step_claims` and coverage
+        `probes`, in the order of their indexes and bits.
+        """
         module, bits = self.module, assign_claim_bits(self.module)
         clauses = [clause.claim for clause in instrument_claims(module).clauses]
         return {

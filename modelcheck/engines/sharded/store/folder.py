@@ -1,8 +1,28 @@
 """A store folder: append-only segment files under an index that is replaced atomically.
 
-A checkpoint takes effect when its index is renamed into place.  Its segments are durable before
-that, and those of the previous checkpoint are deleted only after it, so a crash at any moment
-leaves one complete checkpoint.  `docs/reference/store-format.md` describes the files.
+A store consists of JSON and compressed blocks of states. Nothing in it is executed, and the spec is
+always loaded from its own file. The checksums detect damage, not forgery: a verdict is as
+trustworthy as the folder that it was resumed from.
+
+| entry | contents |
+|---|---|
+| `store.json` | the index: the identity of the search and its last checkpoint |
+| `segments/*.seg` | the states, as sorted runs |
+| `lock` | an empty file, locked with `flock` while a search uses the store |
+| `store.json.new` | the next index, while it is being written |
+
+A subfolder may be a store of its own, for a variant or a further search of the same check. `mc`
+deletes only `store.json.new` and the files of `segments/` that are named like a segment: 16
+lower-case hexadecimal digits, `-`, a number and `.seg`. A store that is not in use can be copied,
+moved or deleted like any folder.
+
+A checkpoint takes effect when `store.json.new` is renamed to `store.json`. Its segments are durable
+before that, and those of the previous checkpoint are deleted only after it. So a crash at any
+moment leaves one complete checkpoint, and the next run deletes the segments written since.
+
+On resuming, `mc` verifies the index and every block before it writes anything. It refuses a store
+of another search (MC700), a folder with other files (MC701), a store that is in use (MC702), a
+damaged one (MC704) and one of a later version (MC705).
 """
 
 from __future__ import annotations
@@ -358,12 +378,6 @@ def _name_in_store(file: str) -> str:
 
 
 # --- The index of a store, `store.json`: versioned and checksummed JSON, replaced atomically.
-#
-#     {"format": "modelcheck-store", "version": 1, "sha256": "...", "content":
-#     {...}
-#     }
-#
-# The checksum covers the bytes of the second line, so it does not depend on a JSON library.
 
 
 class UnknownVersion(Exception):
@@ -371,6 +385,23 @@ class UnknownVersion(Exception):
 
 
 def encode_index(content: Mapping[str, Any]) -> bytes:
+    """Return the bytes of `store.json`.
+
+    The index has three lines:
+
+    ```text
+    {"format": "modelcheck-store", "version": 1, "sha256": "...", "content":
+    {"release":"0.5.0","identity":{...},"numbering":{...},"checkpoint":{...}}
+    }
+    ```
+
+    `sha256` is the digest of the second line, without its line break, so it does not depend on a
+    JSON library. `release` is the version of `modelcheck` that wrote the index. `checkpoint` is
+    `null` before the first checkpoint.
+
+    A state or a bit mask is a hexadecimal string. Bit *i* of a state is bit *i* mod 64 of word
+    *i* div 64.
+    """
     body = json.dumps(content, separators=(",", ":"), allow_nan=False).encode()
     checksum = hashlib.sha256(body).hexdigest()
     header = f'"version": {FORMAT_VERSION}, "sha256": "{checksum}", "content":'

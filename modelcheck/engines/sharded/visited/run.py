@@ -1,12 +1,12 @@
 """The stored form of states: the hash that picks a shard, and runs of sorted, compressed blocks.
 
-States ascend as tuples of their 64-bit words. A block is one Zstandard frame of delta-coded states
-(`engines.sharded.visited.sorted_sets`). The index has a row of little-endian 64-bit words for each
-block: its offset in the file, its size in bytes, its number of states, its CRC-32, its first state
-and its last state. A segment file is a concatenation of blocks and indexes, without a header; the
-`Extent` of a run, which a snapshot records, locates and checks its index.
+A run is a set of states that ascend as tuples of their 64-bit words. It is stored as blocks and a
+block index. A segment file is a concatenation of blocks and block indexes, without a header. The
+shard's entry in `runs` locates and checks the block index.
 
-A batch is a run in transit: a header (`_BATCH_HEADER`), the index, and the blocks.
+A block index has a row of little-endian 64-bit words for each block: its offset in the file, its
+size in bytes, its number of states, its CRC-32, its first state and its last state. A block is one
+Zstandard frame of delta-coded states.
 """
 
 from __future__ import annotations
@@ -82,6 +82,7 @@ def index_bytes(words: int, blocks: int) -> int:
 
 
 def pack_batch(shard: int, run: SortedRun, blocks: Iterable[bytes]) -> bytes:
+    """Return a batch, which is a run in transit: `_BATCH_HEADER`, the index, and the blocks."""
     header = _BATCH_HEADER.pack(shard, run.words, run.states, run.block_count, crc32(run.index))
     return b"".join([header, run.index.tobytes(), *blocks])
 

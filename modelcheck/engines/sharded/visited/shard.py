@@ -161,7 +161,21 @@ class Shard:
     # Snapshots
 
     def snapshot(self, shard: int, shard_count: int) -> ShardSnapshot:
-        """Write all runs to files, and describe them. Requires: the table is empty."""
+        """Write all runs to files, and describe them. Requires: the table is empty.
+
+        Each entry of `shards` has these keys. It refers to a run by its position in `runs`.
+
+        - `version`: 1.
+        - `words`: the number of words in a state.
+        - `shard`: `[its number, the number of shards]`.
+        - `files`: the names of its segments.
+        - `runs`: `[position in files, offset of the block index, blocks, states, CRC-32 of the
+          block index]` for each run.
+        - `levels`: `[depth, run of states to expand, run of states outside a constraint]`. An empty
+          run is `null`. Depth -1 has the excluded states of converted levels.
+        - `visited`: disjoint runs whose union is that of the levels.
+        - `candidates`: runs of successors for the open level, which may overlap.
+        """
         runs: dict[SortedRun, int] = {}
         files: dict[str, int] = {}
 

@@ -157,7 +157,15 @@ def max_coded_bytes(total_words: int) -> int:
 
 
 def emit_encode(states: States, source: Array, count: U64, out: Array) -> None:
-    """Code at least one state, and return the number of bytes."""
+    """Code at least one state, and return the number of bytes.
+
+    A decompressed block has a control byte for each word of each state, then the data bytes, then 8
+    zero bytes. A word is coded against the same word of the previous state in the block, or against
+    0. The delta is the difference if states have one word, and the XOR otherwise.
+
+    The control byte is `16 * skipped + length`. The delta has `skipped` zero bytes at its low end,
+    followed by `length` data bytes, least significant first.
+    """
     code, total = states.code, states.words * count
     position = code.variable(total)
 
