@@ -35,6 +35,7 @@ GUIDES = (
     "reference/language/python-tier.md",
     "how-to/byzantine.md",
     "how-to/faults.md",
+    "how-to/large-models.md",
     "how-to/from-tla.md",
     "how-to/mutate.md",
     "how-to/proofs.md",
