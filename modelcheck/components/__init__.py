@@ -1,14 +1,27 @@
-"""Components that any spec can use: links, a failure detector, a clock, faults, locks and queues.
+"""Ready-made parts of a spec: links, faults, a failure detector, a clock, locks and queues.
 
-    from modelcheck.components import PerfectLinks
+A *component* is one layer of a protocol. It is a class with its own state, actions and claims,
+which you use as a field of a spec or of another component. Import one from `modelcheck.components`,
+declare the field, and construct it in `@init`:
 
-    links: PerfectLinks[Process, Message]
-    ...
-    self.links = PerfectLinks(Process, deliver=self.delivered)
+```python
+links: PerfectLinks[Process, Message]
+faults: CrashFaults[Process]
 
-Requests are methods: `self.links.send(p, q, m)`.  Indications are methods of the one who uses
-the component, named when it is made.  A component costs no states: its fields are fields of
-the spec.
+
+@init
+def start(self) -> None:
+    self.links = PerfectLinks(Process, deliver=self.arrived)
+    self.faults = CrashFaults(1, stop=self.links.lose_some)
+```
+
+You make a request by calling a method, as in `self.links.send(p, q, m)`. The component answers
+through the callbacks that you gave its constructor. Both `mc` and type checkers check their
+signatures.
+
+A component's fields and actions become those of the spec, so the layering adds no states or steps.
+Reports and `breaks` use qualified names, such as `links.receive`. Any code may read a component's
+fields, but the spec is compiled only if the component alone modifies them.
 """
 
 from __future__ import annotations

@@ -8,10 +8,9 @@ from modelcheck.lang import Component, action, require
 
 
 class Clock(Component):
-    """A clock that all processes see; it counts from 0 to `last`, and stops there.
+    """A discrete clock that all processes share. `now` counts from 0 to `last`, and stops there.
 
-    Declare its bounds in a class that derives from it:
-    `now: Annotated[int, Interval(ge=0, le=LAST)]`.
+    To bound the field, redeclare it in a subclass: `now: Annotated[int, Interval(ge=0, le=LAST)]`.
     """
 
     last: int
@@ -22,10 +21,10 @@ class Clock(Component):
     def __init__(
         self, last: int, may_pass: Callable[[int], bool], tick: Callable[[int], None]
     ) -> None:
-        """Begin at 0.
+        """Start at time 0.
 
-        `may_pass(now)` tells whether time may go on, or something has to happen before;
-        `tick(now)` says that it did.
+        `may_pass(now)` returns whether time may advance, or something must happen first.
+        `tick(now)` is called with the new time.
         """
         self.last = last
         self.may_pass = may_pass

@@ -11,10 +11,10 @@ P = TypeVar("P")
 
 
 class FailureDetector(Component, Generic[P]):
-    """Tells each process that is up, in the end, of every process that has crashed.
+    """A detector that eventually tells each live process of every crash.
 
-    It suspects nobody else: it is perfect, in the words of T. Chandra and S. Toueg, "Unreliable
-    failure detectors for reliable distributed systems", JACM 43(2), 1996.
+    It never suspects a live process. So it is *perfect*, as defined by T. Chandra and S. Toueg,
+    "Unreliable failure detectors for reliable distributed systems", JACM 43(2), 1996.
     """
 
     processes: Elements[P]
@@ -28,14 +28,18 @@ class FailureDetector(Component, Generic[P]):
         has_crashed: Callable[[P], bool],
         suspect: Callable[[P, P], None],
     ) -> None:
-        """Begin without suspicion; `suspect(p, q)`: `p` learns that `q` has crashed."""
+        """Start with no suspicions.
+
+        `has_crashed(p)` returns whether `p` is down. `suspect(p, q)` is called when `p` learns that
+        `q` has crashed.
+        """
         self.processes = processes
         self.has_crashed = has_crashed
         self.suspect = suspect
         self.suspected = {p: set() for p in processes}
 
     def suspects(self, observer: P, other: P) -> bool:
-        """Tell whether a process has learned that another one crashed."""
+        """Return whether `observer` has learned that `other` has crashed."""
         return other in self.suspected[observer]
 
     @action(fair="weak")

@@ -1,4 +1,4 @@
-"""How processes fail: they stop, or they do as they like."""
+"""Crash faults and Byzantine faults."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ M = TypeVar("M")
 
 
 class CrashFaults(Component, Generic[P]):
-    """Up to `most` processes stop, and stay down."""
+    """Up to `most` processes crash, and stay down. `crashed` is the set of those that have."""
 
     most: int
     stop: Callable[[P], None]
     crashed: set[P]
 
     def __init__(self, most: int, stop: Callable[[P], None]) -> None:
-        """Begin with everybody up; `stop(p)`: `p` has crashed just now."""
+        """Start with every process up. `stop(p)` is called in the step in which `p` crashes."""
         self.most = most
         self.stop = stop
         self.crashed = set()
 
     def is_up(self, process: P) -> bool:
-        """Tell whether a process has not crashed."""
+        """Return whether a process has not crashed."""
         return process not in self.crashed
 
     def has_crashed(self, process: P) -> bool:
-        """Tell whether a process has stopped."""
+        """Return whether a process has crashed."""
         return process in self.crashed
 
     @action(fault=True)
@@ -41,9 +41,10 @@ class CrashFaults(Component, Generic[P]):
 
 
 class ByzantineFaults(Component, Generic[P, M]):
-    """Up to `most` processes, whichever they are, send anything to anybody.
+    """Up to `most` processes are `traitors`, which can send any message to any process.
 
-    Messages of type `M` are what they may send: a sort, an enum or a bounded integer.
+    Every choice of traitors is explored. `M` is the type of what they may send: a sort, an enum or
+    a bounded integer.
     """
 
     processes: Elements[P]
@@ -52,14 +53,14 @@ class ByzantineFaults(Component, Generic[P, M]):
     traitors: set[P]
 
     def __init__(self, processes: Elements[P], most: int, send: Callable[[P, P, M], None]) -> None:
-        """Choose the traitors; `send(p, q, m)`: the traitor `p` sends `m` to `q`."""
+        """Choose the traitors. `send(p, q, m)` is called when the traitor `p` sends `m` to `q`."""
         self.processes = processes
         self.most = most
         self.send = send
         self.traitors = set(oneof(subsets(processes, max=most)))
 
     def is_loyal(self, process: P) -> bool:
-        """Tell whether a process follows the protocol."""
+        """Return whether a process follows the protocol."""
         return process not in self.traitors
 
     @action(fault=True)

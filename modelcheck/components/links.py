@@ -1,10 +1,13 @@
 """Point-to-point links between processes.
 
-Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure
-Distributed Programming", Springer 2011, sections 2.4 and 3.9.
+The acting process comes first: `send(p, q, m)` sends from `p` to `q`, and the callback
+`deliver(p, q, m)` delivers to `p` from `q`. A process may send to itself, except over `PeerLinks`.
 
-`send(source, target, message)` is the request, `deliver(target, source, message)` the
-indication: whoever acts comes first.  A process may send to itself, but over `PeerLinks`.
+**Only `FifoLinks` keeps equal messages apart.** The other links hold a set, so a message that is
+sent twice before it arrives is delivered once. If a second copy matters, number the messages.
+
+Source: C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and Secure Distributed
+Programming", Springer 2011, sections 2.4 and 3.9.
 """
 
 from __future__ import annotations
@@ -20,9 +23,9 @@ M = TypeVar("M")
 
 
 class PerfectLinks(Component, Generic[P, M]):
-    """Links that lose nothing, repeat nothing and make nothing up, in any order.
+    """Links that deliver in any order, and never lose, duplicate or invent a message.
 
-    Of equal messages from one process to another there is one on its way at a time.
+    `net[p][q]` is the set of messages in transit from `p` to `q`.
     """
 
     processes: Elements[P]
@@ -30,7 +33,7 @@ class PerfectLinks(Component, Generic[P, M]):
     net: dict[P, dict[P, set[M]]]
 
     def __init__(self, processes: Elements[P], deliver: Callable[[P, P, M], None]) -> None:
-        """Begin with no message on its way; `deliver(p, q, m)`: `p` gets `m` from `q`."""
+        """Start with no message in transit. `deliver(p, q, m)` hands `m` from `q` to `p`."""
         self.processes = processes
         self.deliver = deliver
         self.net = {p: {q: set() for q in processes} for p in processes}
@@ -50,17 +53,17 @@ class PerfectLinks(Component, Generic[P, M]):
         }
 
     def lose_some(self, source: P) -> None:
-        """Lose some of what a process has sent, or none: for one that crashes while it sends."""
+        """Lose any subset of what `source` has in transit, as when it crashes while sending."""
         self.net[source] = {
             q: self.net[source][q] - oneof(subsets(self.net[source][q])) for q in self.processes
         }
 
     def is_idle(self, target: P) -> bool:
-        """Tell whether nothing is on its way to a process."""
+        """Return whether no message is in transit to `target`."""
         return all(len(self.net[p][target]) == 0 for p in self.processes)
 
     def pending(self) -> set[P]:
-        """Give the processes that something is on its way to."""
+        """Return the processes to which some message is in transit."""
         return {q for q in self.processes if any(len(self.net[p][q]) > 0 for p in self.processes)}
 
     @action(fair="weak")
@@ -72,7 +75,7 @@ class PerfectLinks(Component, Generic[P, M]):
 
 
 class PeerLinks(PerfectLinks[P, M]):
-    """Perfect links between different processes: to send to oneself is an error of the protocol."""
+    """`PerfectLinks` between distinct processes. Sending to oneself is an error."""
 
     def send(self, source: P, target: P, message: M) -> None:
         """Send a message from one process to another."""
@@ -92,9 +95,9 @@ class PeerLinks(PerfectLinks[P, M]):
 
 
 class FairLossLinks(Component, Generic[P, M]):
-    """Links that may lose any message, but not each of those that are sent again and again.
+    """Links that may lose any message, but deliver one that is sent again and again.
 
-    Of equal messages from one process to another there is one on its way at a time.
+    `net[p][q]` is the set of messages in transit from `p` to `q`.
     """
 
     processes: Elements[P]
@@ -102,7 +105,7 @@ class FairLossLinks(Component, Generic[P, M]):
     net: dict[P, dict[P, set[M]]]
 
     def __init__(self, processes: Elements[P], deliver: Callable[[P, P, M], None]) -> None:
-        """Begin with no message on its way; `deliver(p, q, m)`: `p` gets `m` from `q`."""
+        """Start with no message in transit. `deliver(p, q, m)` hands `m` from `q` to `p`."""
         self.processes = processes
         self.deliver = deliver
         self.net = {p: {q: set() for q in processes} for p in processes}
@@ -112,7 +115,7 @@ class FairLossLinks(Component, Generic[P, M]):
         self.net[source][target].add(message)
 
     def carries(self, source: P, target: P, message: M) -> bool:
-        """Tell whether a message is on its way."""
+        """Return whether `message` is in transit from `source` to `target`."""
         return message in self.net[source][target]
 
     @action(fair="strong")
@@ -130,10 +133,10 @@ class FairLossLinks(Component, Generic[P, M]):
 
 
 class FifoLinks(Component, Generic[P, M]):
-    """Links that lose nothing, and deliver in the order in which was sent.
+    """Links that lose nothing, and deliver in the order of sending.
 
-    How many messages may be on their way is for the protocol to say: derive a class, and
-    declare `queues` with `Annotated[list[Message], MaxLen(n)]`.
+    `queues[p][q]` is the list of messages in transit from `p` to `q`. To bound it, redeclare it in
+    a subclass: `queues: dict[Process, dict[Process, Annotated[list[Message], MaxLen(2)]]]`.
     """
 
     processes: Elements[P]
@@ -141,7 +144,7 @@ class FifoLinks(Component, Generic[P, M]):
     queues: dict[P, dict[P, list[M]]]
 
     def __init__(self, processes: Elements[P], deliver: Callable[[P, P, M], None]) -> None:
-        """Begin with no message on its way; `deliver(p, q, m)`: `p` gets `m` from `q`."""
+        """Start with no message in transit. `deliver(p, q, m)` hands `m` from `q` to `p`."""
         self.processes = processes
         self.deliver = deliver
         self.queues = {p: {q: [] for q in processes} for p in processes}
@@ -151,7 +154,7 @@ class FifoLinks(Component, Generic[P, M]):
         self.queues[source][target].append(message)
 
     def is_idle(self, target: P) -> bool:
-        """Tell whether nothing is on its way to a process."""
+        """Return whether no message is in transit to `target`."""
         return all(len(self.queues[p][target]) == 0 for p in self.processes)
 
     @action(fair="weak")

@@ -21,11 +21,64 @@ Handler: TypeAlias = str | Callable[..., object]
 
 
 class Component:
-    """Base class of components: annotated fields, request methods, actions and claims.
+    """The base class of components.
 
-    Declare one as `links: PerfectLinks[Process, Message]` and create it in `@init` with `self.links
-    = PerfectLinks(Process, deliver=self.delivered)`. `__init__` must store each argument under its
-    parameter's name and assign every field that has no default.
+    Subclass it, and also `Generic` if your component has type parameters:
+
+    ```python
+    P = TypeVar("P")
+
+
+    class Counter(Component, Generic[P]):
+        processes: Elements[P]  # constructor argument: the elements of a sort
+        everybody: Callable[[], None]  # constructor argument: a callback
+        spoken: set[P]  # state
+
+        def __init__(self, processes: Elements[P], everybody: Callable[[], None]) -> None:
+            self.processes = processes
+            self.everybody = everybody
+            self.spoken = set()
+
+        @action
+        def speak(self, p: P) -> None:
+            require(p not in self.spoken)
+            self.spoken.add(p)
+            if len(self.spoken) == len(self.processes):
+                self.everybody()
+    ```
+
+    `__init__` must store each sort and callback in an attribute of the same name, and assign every
+    field that has no default. Its parameters may have defaults. They are of four kinds:
+
+    - `Elements[P]` takes a sort, or a constant collection such as `range(3)`. An action's parameter
+      of type `P` ranges over it.
+    - A callback takes a module-level function, a lambda, a method of the owner or of an earlier
+      component, or a callback that the owner received. A lambda reads the current state through
+      `self`.
+    - `type[Base]` or `Callable[..., Base]` takes a replaceable part, which `__init__` constructs.
+      Pass a subclass of the component `Base`, or a `functools.partial` of one with constant
+      keywords.
+    - Any other parameter takes a constant. If another method assigns its attribute, that attribute
+      is a field. The spec is not compiled if such a field starts from a mutable argument.
+
+    A component may have helpers, actions, ghosts, covers, `@fair` methods and claims. `@final`,
+    `@constraint`, `@assume` and `@refines` belong in the spec.
+
+    Start a request with its preconditions, as in
+    `if source == target: fail("a process sends to itself")`. They may read the component's ghosts.
+    If all its fields are ghosts, they may also read ghosts that it is given.
+
+    **Constructing one.** A field's default can construct a component, as in
+    `jobs: Queue[int] = Queue(maxsize=2)`. For that, its arguments must need neither `self` nor
+    another component, and its `__init__` must make no choice. Each initial state gets a copy,
+    unless `@init` constructs another. A subclass inherits the default, or gives its own.
+
+    Otherwise, construct it in one top-level statement of `@init`, or of the enclosing component's
+    `__init__`. Type arguments are inferred if the field has none.
+
+    **Changing one.** To bound a field, redeclare it in a subclass of the component. A variant can
+    override a callback, or construct a subclass of the component in its own `@init`. Both `@init`s
+    then call a helper for the other fields, as `Unordered` in `specs/chandy_lamport.py` does.
     """
 
     def __new__(cls, *_arguments: Any, **_keywords: Any) -> Self:  # noqa: ANN401  # any `__init__`
@@ -40,7 +93,8 @@ class Component:
     def has_claim(self, name: str) -> bool:  # for overriding
         """Return whether the claim or cover `name` is checked; by default, all are.
 
-        An override may read constant constructor arguments, but no fields.
+        Override it to switch claims off before the search, as in `return name in self.promises`. An
+        override may read constant constructor arguments, but no fields.
         """
         return True
 

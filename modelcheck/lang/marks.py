@@ -116,7 +116,9 @@ def action(
     with as few faults as possible.
 
     A `timeout` is enabled only if no ordinary action can change the state, like SPIN's `timeout`.
-    Faults and other timeouts do not disable it.
+    An action of a component disables it too, as does one that raises, changes only a ghost, or is
+    excluded by a constraint. Faults do not, since they need never happen. Other timeouts do not,
+    so any timer may expire first. `possible`, fairness and refinement respect this guard.
     """
     decorate = _marking(
         Mark(Role.ACTION, fair=fair, by=by, fault=fault, hears=hears, timeout=timeout)
@@ -140,6 +142,9 @@ def invariant(
 
     A `lemma` is an auxiliary invariant for proofs. It is checked like any other, but a variant may
     violate it without declaring so.
+
+    In a variant, only `--keep-going` and `--property` report lemmas. JSON lists them last, from a
+    second search.
     """
     decorate = _marking(Mark(Role.INVARIANT, lemma=lemma))
     return decorate if method is None else decorate(method)
@@ -160,6 +165,9 @@ def recoverable(method: _Claim) -> _Claim:
 
     This is AG EF in CTL. It says that recovery is possible, not that it happens, so fairness plays
     no part.
+
+    Each combination of arguments is checked separately, so the conditions need not be reachable all
+    at once. `mc export` only defines the condition.
     """
     return _marking(Mark(Role.RECOVERABLE))(method)
 
@@ -201,6 +209,9 @@ def constraint(
 
     If it uses `old(self)`, it constrains steps (ACTION_CONSTRAINT). With `within=True` it is an
     accepted bound, and the verdict is `holds within` instead of `inconclusive`.
+
+    A step that violates it is still checked, and so is its target. The target is expanded only if
+    another step reaches it. For fairness, such a step counts as enabled.
     """
     decorate = _marking(Mark(Role.CONSTRAINT, within=within))
     return decorate if method is None else decorate(method)
@@ -214,6 +225,24 @@ def refines(
     The method assigns every field of an `abstract` state from `self`. Initial states must map to
     initial states, every step must map to an abstract step or a stuttering step, and every abstract
     action must be taken. With `fair=True`, fair behaviours must also map to fair behaviours.
+
+    The method follows the rules for claims. It is an evaluation error if it raises, or assigns a
+    value outside a bound. An abstract step that raises matches nothing. An abstract action that is
+    never matched is reported like an unreached cover.
+
+    A spec may have one mapping for each of several specs, and may refine its own base class. A
+    variant may override a mapping and violate it; it must if `breaks` names it.
+
+    The claims and constraints of `abstract` are ignored. If one of its `@assume`s is false, a note
+    warns that its claims do not carry over. Its histories are ignored too: the mapping does not
+    assign them, and its steps may record events but not read them. A subclass of a history that
+    overrides a method counts as an ordinary component.
+
+    To carry the order of events over, refine a subclass of `abstract` that appends them to a ghost
+    list. Give that ghost a default: with an `@init`, the subclass counts as a second spec.
+
+    With `fair=True`, each abstract fairness condition costs about as much as a temporal claim. If
+    its arguments come from a guard, CPython first visits every state to list them.
     """
     return _marking(Mark(Role.REFINES, abstract=abstract, compares_fairness=fair))
 
@@ -228,6 +257,10 @@ def variant(
 
     `parameters` overrides parameter values, in addition to or instead of overriding methods. `of`
     names the original spec if the variant does not derive from it.
+
+    `parameters` cannot set a computed constant: return that from a helper, and override the helper.
+    A variant may violate lemmas and refinement mappings without declaring so, and is checked even
+    if an `@assume` is false. Its covers are ignored, unless `breaks` is empty.
     """
     mark = VariantMark(
         breaks=(breaks,) if isinstance(breaks, str) else tuple(breaks),
@@ -247,6 +280,9 @@ def aliases(**claims: str) -> Callable[[_C], _C]:
 
     An alias selects its claim wherever a name does, also in subclasses. Reports show the claim's
     own name.
+
+    An alias never hides a claim: an exact name or an unambiguous short name wins over it. Several
+    aliases may name one claim.
     """
 
     def decorate(spec: _C) -> _C:

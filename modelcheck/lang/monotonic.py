@@ -11,6 +11,23 @@ class Monotonic:
     `class Round(Monotonic, period=4)` allows `r < s`, `r + 1`, `r - s` and `r % 4`. Any operation
     that depends on the absolute value is rejected when the spec is loaded, except in `@init`.
     The class has no instances: `Round(0)` returns the `int` 0.
+
+    `mc check` explores one of the states whose values differ by a common multiple of the periods.
+    Each sort is shifted independently. A state is counted once or twice for each amount by which a
+    step into it shifts it.
+
+    A remainder can select an element of an `Ordered` sort. For a `Symmetric` one it needs a
+    constant such as `tuple(Process)`, which turns that sort's symmetry reduction off.
+
+    Fairness and parameters follow the real values. So a fair action that takes a message has one
+    fairness set for each real message. A temporal claim with a parameter of the sort is about every
+    integer, and takes a search of its own. `mc bmc` calls such a claim inconclusive, and
+    `mc export` leaves it out of TLC's configuration.
+
+    `mc simulate` does not shift states, nor does a fair refinement whose abstract spec has a
+    monotonic sort. `mc bmc`, `mc prove` and `mc export` treat the values as unbounded integers. So
+    `mc prove` cannot encode a set of them for fixed sizes (MC356), and TLC cannot check fairness
+    for each one (MC610).
     """
 
     __slots__ = ()

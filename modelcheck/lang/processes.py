@@ -71,6 +71,11 @@ class ProcessHandle(ProcessDefinition):
         """Return a local of its body; an evaluation error if that is dead or not a `cls`.
 
         "helper x" names the local `x` of a helper, and "for x" the position of a loop over `x`.
+
+        A position is the next value of a `range` with a constant end and no step. For a snapshot of
+        the state, such as `sorted(self.hosts)` or `range(self.n)`, it is the tuple of the remaining
+        items. Otherwise it is the number of items taken. It is dead where the loop cannot continue.
+        A loop whose target is not a name is "for item".
         """
         raise OutsideRunError(_OUTSIDE_RUN)
 
@@ -83,7 +88,11 @@ class ProcessHandle(ProcessDefinition):
         raise OutsideRunError(_OUTSIDE_RUN)
 
     def throw(self, error: type[BaseException] | BaseException, /) -> None:
-        """Raise `error` where it waits, and run it to its next `yield`, unless it has ended."""
+        """Raise `error` where it waits, and run it to its next `yield`, unless it has ended.
+
+        That happens within the caller's step. `error` is created once when the spec is loaded, and
+        in a step only if that reads it.
+        """
         raise OutsideRunError(_OUTSIDE_RUN)
 
 
@@ -133,6 +142,15 @@ def process(
     a sort or a constant collection, there is one instance for each element. `fair` applies to
     every label and instance, except for the labels in `unfair`. The instances share a budget of
     faults: `cancels` calls of `throw(Cancelled)`, `crashes` of `stop` and `restarts` of `restart`.
+
+    A helper may take a generator as `self.fetch`, `self.fetch(key)` or `lambda: self.fetch(key)`.
+    It may have `*args` and `**kwargs`, and a call may unpack any collection. `yield from` may be
+    inside an expression: `self.total += yield from self.price()` reads the total first, as CPython
+    does. A nested function shares the locals around it, and may assign them with `nonlocal`.
+
+    It is an error to call a generator or a coroutine and drop the result, in an action too. That is
+    MC380 if the source shows the callee. Otherwise it is an evaluation error, but only where the
+    call is a whole statement.
     """
     if callable(argument) and not isinstance(argument, type):
         return ProcessHandle(argument, None, fair, unfair)

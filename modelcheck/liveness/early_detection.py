@@ -2,6 +2,21 @@
 
 A prefix is a partial graph, as after `--max-depth`: only expanded states are on a lasso, and an
 edge to any other state counts as enabled. So a counterexample in it is one of the whole model.
+
+These checks also find a bad prefix of any formula. They begin after the driver's
+`_EARLY_CHECK_STEPS`. From then on, the search also checks the path to the first state in which no
+fair step is enabled and a claim is still unmet, as soon as it has expanded that state. Symmetry
+reduction does not delay that.
+
+The search stops once all temporal claims are violated, if nothing else can be decided. That is so
+if `--property` selects only them, or if the spec has no other claims and evidently neither a
+deadlock nor an evaluation error. Otherwise, and with `--keep-going` or `--needs-fairness`, it
+prints each lasso and goes on. If the whole graph is checked in the end, its counterexample is
+reported. If not, the stem is the shortest within the checked prefix.
+
+At a limit, the explored part is checked once more. That may take a fifth more than `--time` (at
+most a second), an eighth more than `--memory`, or about a second after Ctrl-C. A second Ctrl-C ends
+it.
 """
 
 from __future__ import annotations

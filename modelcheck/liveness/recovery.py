@@ -2,6 +2,14 @@
 
 A state is *unrecoverable* if it reaches neither the condition nor a state whose successors are not
 all known: one that is unexpanded, outside the constraints, or has a step that raises.
+
+So a search that reached a limit still reports the counterexamples that it can establish. Symmetry
+reduction stays on.
+
+The report names the part of the condition that stays false. If there is none, or more than
+`_FUTURE_STATES` follow, it says that the reason may differ later. For a spec that is not compiled,
+it lists the fields that can still change. It also says if no state satisfies the condition. The
+note that a state can recover only by a fault fails nothing, and manifests do not list it.
 """
 
 from __future__ import annotations

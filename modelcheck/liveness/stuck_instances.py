@@ -2,6 +2,19 @@
 
 An instance is *stuck* in a state that reaches no state that is final, or in which the instance is
 exempt or has a step that changes the state.  That is a `@recoverable` condition for each instance.
+
+An instance is exempt if it has ended, waits at an `unfair` label, or is an idle server. A *server*
+has a top-level `while True:`, and is idle at the first `yield`s of an iteration. A loop that is
+followed by a `yield` in the same block is a retry loop, and does not make a server.
+
+After a complete search without a deadlock, the first of these is reported, with a shortest trace:
+
+- a stuck instance that is not a server, which is the only kind that violates `--property stuck`;
+- a stuck server, which may just be sleeping in `Condition.wait`;
+- an instance that only a fault can free, as when `cancels=1` masks a deadlock.
+
+`--property stuck` lifts the budget for advice, and is inconclusive if the check cannot finish. A
+claim or cover of the spec that is named `stuck` replaces the check.
 """
 
 from __future__ import annotations

@@ -1,6 +1,15 @@
 """Detect liveness claims that hold vacuously: by an antecedent, fairness or a constraint.
 
 The analysis is the same for all engines, which answer its questions through `Behaviours`.
+
+It covers temporal claims and fair refinements, and reports the first reason that applies. A safety
+formula such as `always(a)` is decided by finite prefixes, so it needs no fair behaviour. A claim
+rests on a fault if it is violated once no fairness set includes faults. `mc bmc` reports vacuity
+only if no trace is longer than its bound.
+
+A note about a constraint comes with a trace to the cut, on which the claim is still open. The
+search for that trace prefers a fair schedule, and has a small budget. In a large cycle, a note can
+be missed: see `_has_fair_run` in `checker.py`.
 """
 
 from __future__ import annotations

@@ -3,6 +3,16 @@
 One spec is often loaded several times under different parameters, so each load imports the user's
 modules afresh, and keeps them in a `ModuleTable`.  This is not a sandbox: specs are kept apart by
 `host/supervisor.py`.
+
+Modules in the spec's folder are executed for each load, and installed packages once. Other modules
+are executed once too, but every spec sees the state that they had just after that import. A module
+that cannot be executed twice (MC285) keeps the state that it had then, as does everything imported
+before it.
+
+An import within a function, `importlib.import_module` and `pickle` find the same modules as the top
+of the file. The exception is a spec that is named after another module, as `queue.py` is: within a
+function, that name means the other module. A module that only functions import is looked for in the
+spec's folder last.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ BFS reaches a depth of a few dozen steps, where a counter that stops at 50 looks
 stops.  The probe goes thousands of steps deep and favours the steps that set a record.  If it finds
 a growing measure, it limits that and probes again, so that the constraint covers them all.  Some
 walks leave out random actions (swarm testing), lest a crash always ends the growth.
+
+The result never changes a verdict. The probe may name a counter that stops after thousands of
+steps, or miss growth that needs a rare sequence. So the advice also names the large parameters, one
+of which may be the bound.
 """
 
 from __future__ import annotations

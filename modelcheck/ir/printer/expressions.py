@@ -7,6 +7,11 @@ Nodes that only passes create: `let n = len(a) in n + 1` is a `Let`; `{**f, k: v
     fold n = 0 over p in Process until n == 2 with n + 1
 
 is a `Fold`.  Spans are never shown.
+
+In that fold, `n` starts at 0, each iteration sets it to the expression after `with`, and `until`
+exits early. A loop with early exits has a `loop.status`: still `running`, `broken` by a `break`, or
+`disabled` by a false guard. `updated` applies to a list or a bag. `removed` applies to a dict,
+list, bag or set, in which `k` must be present.
 """
 
 from __future__ import annotations

@@ -7,6 +7,13 @@
       then  holds'[j] = holds[j] - poured
 
 Deterministic; lines are wrapped near 100 columns; spans are never shown.
+
+All updates of an action are simultaneous, and read the state before the step. Only in a conditional
+update, `if c: x'[k] = e`, may `e` read `x'`: the value of `x` after the preceding lines. A `let` is
+evaluated where it stands, so its choices are made once. The typed stage also prints temporal
+formulas, such as `always(f)`, with their conditions written without `lambda`.
+
+`mc dump --help` has the legend for users.
 """
 
 from __future__ import annotations

@@ -13,6 +13,11 @@ its own *fork* of the graph, a shallow copy that shares the edges.  It starts on
 of all jobs fits in memory.  If it fails, the caller repeats the work in its turn, and meets the
 error where a single worker would.
 
+So little memory means fewer threads, and under `ulimit -v` there is one.  A single claim with a
+single binding gains nothing, and symmetric bindings count as one.  Building the edges, applying
+fairness, fair refinements and the check on a symmetry quotient use one thread.  So does a check
+during the search that shares processor time with other claims.
+
 Only one thread may use a `Pipeline`.  The tests are in
 `tests/differential/temporal/test_parallel_liveness.py`.
 """

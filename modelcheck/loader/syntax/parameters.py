@@ -7,6 +7,13 @@ size=3)` declare the parameters `F`, `MODE`, `K` and `P`. A computed constant su
 A literal constant in the body of a spec class is a *class parameter*.  `Retry.LIMIT` names one
 definition.  `LIMIT` also sets the overrides in subclasses, except those that are the point of the
 subclass: that of a variant, and one such as `LIMIT = Retry.LIMIT + 1`.
+
+If the module has a `LIMIT` too, that one keeps the short name. After
+`from switches import Process`, the parameter `Process` is the size of that sort, or the `N` in its
+`size=N`.
+
+A constant without `Final` that no function reads, such as one used only in a default or a bound, is
+listed under `parameters` in a JSON report only if it is set.
 """
 
 from __future__ import annotations

@@ -27,9 +27,8 @@ REAL_CODE = DOCS / "how-to/real-code.md"
 GUIDES = (
     "reference/language/summary.md",
     "reference/language/specs.md",
-    "reference/language/dump.md",
     "reference/language/liveness.md",
-    "reference/language/refinement.md",
+    "reference/language/processes.md",
     "reference/language/components.md",
     "reference/language/compiled-subset.md",
     "reference/language/python-tier.md",

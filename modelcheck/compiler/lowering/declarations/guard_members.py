@@ -5,6 +5,14 @@ The shape of a value is its class and, for a tuple of fixed length, its length a
 to the bounds of the members.  So no back end can lose a member by converting it to that type.
 
 `TypeHint.matches_shape` is the same rule on the Python tier.
+
+So `m: tuple[Literal["ping"], int]` takes neither `("pong", 1)` nor `None`. But if `Stamp` ends at
+8, `m: tuple[Node, Stamp]` still takes `(0, 9)`. Only a bound on the parameter itself, such as a
+range or a length, excludes members.
+
+A `TypedDict` takes every dict that has its required keys, whatever their values. A dict with
+further keys is left out only if a union, such as `Ping | Pong`, lists its type as an alternative,
+and the user's files define no subclass of the `TypedDict`.
 """
 
 from __future__ import annotations

@@ -21,6 +21,14 @@ The position determines the remaining items. Its form depends on the iterable:
 
 An iterator cannot be read a second time. So in the last case, a generator expression and a call of
 a generator or of a library's function are rejected. An iterator in a variable is not seen here.
+
+If a dict, set or deque has another size at the next iteration, the loop raises `RuntimeError`, as
+in CPython. Other members at the same size, or in another class, are an evaluation error. A change
+that has been undone by then is not noticed. It is also an evaluation error to loop over an
+iterator, or over an object whose `__iter__` changes it or raises after the first item.
+
+`reversed(xs)`, also within `enumerate`, starts at the last index of a list and sees its changes.
+Any change to the members of a reversed dict or deque is an evaluation error.
 """
 
 from __future__ import annotations

@@ -15,6 +15,9 @@ the frame must hold the object itself. Nothing checks this answer at run time, s
 assumes the worst. It goes by attribute name: `self.locks[k]` is fixed if each use of any attribute
 called `locks` is a known kind of read, such as `len(self.locks)`, or is in a constructor. One
 `self.locks[k] = Lock()` in an action, or any reflection such as `setattr`, makes it false.
+
+It also assumes the worst of the standard library's less common modules. But it reads only the
+spec's files, so it does not see an installed package assign an attribute of an argument.
 """
 
 from __future__ import annotations

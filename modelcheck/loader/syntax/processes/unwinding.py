@@ -27,6 +27,17 @@ allows. If `__exit__` is known, ignores its arguments and never suppresses an ex
                                        self.guard.__exit__(None, None, None)
 
 `contextlib.suppress` becomes an `except`, and a `@contextmanager` is inlined around the body.
+
+The result differs from CPython in these ways:
+
+- An exception that no handler could catch is an evaluation error where it is raised, before any
+  cleanup. A handler whose only way out is a bare `raise` counts as cleanup. A `finally` that may
+  jump, or raise a caught class, counts as a handler.
+- Around a `yield`, a `TypeError` from an operand of the wrong type is an evaluation error unless a
+  handler names that class. So is any exception in the guard of a `case`.
+- If a handler may raise its exception again, one whose class derives from two handled classes can
+  be an evaluation error, unless an `except` names it. `io.UnsupportedOperation` is an example.
+- There are no tracebacks: `__exit__` gets a placeholder, which is not `None`.
 """
 
 from __future__ import annotations
