@@ -49,7 +49,7 @@ Init ==
     /\ history_created_at = {}
     /\ history_duplicated_at = {}
 
-\* Tell whether a process has not crashed.
+\* Return whether a process has not crashed.
 faults_is_up(process) == process \notin faults_crashed
 
 history__was_broadcast(message) ==
@@ -124,7 +124,7 @@ Spec == Init /\ [][Next]_vars /\ Fairness
 
 -------------------------------------------------------------------------------
 
-\* Give the processes that something is on its way to.
+\* Return the processes to which some message is in transit.
 links_pending == {q \in Process : \E p \in Process : links_net[p][q] # {}}
 
 \* Quiescence: no message is in transit to a correct process.
