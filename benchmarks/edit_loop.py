@@ -2,6 +2,11 @@
 
 Both checkouts run alternately, on this checkout's specs and in this Python environment.  Times are
 processor seconds.  The exit code is 1 if a command fails, or if their verdicts or counts differ.
+
+The groups `bug` and `fix` are the two classes of 19 ports that run as machine code.  `scaled` has
+four fixed ports with over 300,000 states, `library` has ISIS and two-phase commit, and `search` has
+the specs of `specs/large` with about 3 million states.  A row is marked if its cross-check compared
+fewer steps than the other's.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Measure `mc check --hunt`: the time to find deep bugs, its speed, and the length of its traces.
 
 No code is cached.  `bugs` and `peers` time whole commands with one worker, in processor seconds.
+
+The specs of `peers`, in `specs/deep`, had no part in the choice of the strategies.  TLC simulates
+their export.  `lengths` divides the length of a hunt's shortened trace by that of the shortest, for
+each variant of the library that breaks an invariant.
 """
 
 from __future__ import annotations

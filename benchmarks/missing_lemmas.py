@@ -1,6 +1,15 @@
 """Time `mc prove` on library specs without each of their lemmas, against the whole proof.
 
 Times are processor seconds of whole commands.  The exit code is 1 if a target is missed.
+
+It proves the safety claims of ISIS, FIFO broadcast and the sequencer for every size, with an empty
+cache and the cross-check.  Then it removes each lemma that those proofs cite, one at a time.  A
+removal is *in time* if it gives a counterexample to induction no later than the whole proof ends.
+A lemma is *not needed*, and not counted, if the claims are proved without it.  A run is killed
+after three times the wall time of the whole proof.  Nine removals in ten must be in time.
+
+`--against` times only the successful proofs, here and in another checkout.  No ratio may exceed
+1.1.
 """
 
 from __future__ import annotations

@@ -2,6 +2,13 @@
 
 Both searches go on after violations, and must find as many states and the same violated
 invariants.  Times are processor times, without loading or the cross-check.
+
+The baseline makes a `deepcopy` for each run of an action, before its guards.  It ignores the order
+of dicts, and does not copy closures.  Equal counts say nothing in a row marked *limit*.
+
+The second table has the peak of `tracemalloc` at a quarter, half and all of the states.  Memory is
+linear in the states if the two figures in its last column are about equal.  Put the libraries of
+the specs that you name on `PYTHONPATH`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Rank what keeps specs in the style of an implementation from compiling.
 
 Each spec is lowered as `mc check` first lowers it.  A file counts as its slowest class.
+
+Nothing is searched, so this misses a spec that leaves machine code when a presumption fails.
 """
 
 from __future__ import annotations

@@ -1,6 +1,14 @@
 """Measure the Python tier in processor time: alone, against a checkout, or against a plain BFS.
 
 Each spec gains an assumption that cannot be compiled, which also denies it an accelerator.
+
+`--against` times the whole `mc check` of both checkouts, on the ports as written.  Counts, depth
+and verdicts must agree.  A spec that is refused or reaches `--timeout` is left out of the median.
+
+`--bfs` times this search and that of `plain_bfs.py`, without loading or the cross-check, on ports
+that are scaled up and have no temporal claims.  The violated invariants must agree.  The speed-up
+is the ratio of states a second, so a search that timed out still counts.  At a limit the steps may
+differ, because the searches take an action's arguments in different orders.
 """
 
 from __future__ import annotations

@@ -61,7 +61,10 @@ class Section(NamedTuple):
 
 
 class Page(NamedTuple):
-    """A page of reports/.  Unless it `is_timed`, two of its sections run at once."""
+    """A page of reports/.  Unless it `is_timed`, two of its sections run at once.
+
+    A page without sections is not generated, and is only listed in the index.
+    """
 
     name: str
     title: str
@@ -273,7 +276,7 @@ def format_index(pages: Mapping[str, Page], folder: Path) -> str:
         for name, page in pages.items()
         if (folder / f"{name}.md").exists()
     ]
-    origin = "[`python benchmarks/reports.py`](../benchmarks/README.md) generates this folder."
+    origin = "[`python benchmarks/reports.py`](../benchmarks/README.md) repeats the measurements."
     return f"# Reports\n\n{format_table(('page', 'contents'), rows)}\n\n{origin}\n"
 
 
@@ -282,7 +285,9 @@ def write_page(
 ) -> None:
     """Write a page with these results, and with the present text of its other sections."""
     path = options.output / f"{page.name}.md"
-    if page.name == GATE_PAGE:  # Only checked: `mc gate --write` would also accept changed results.
+    # The gate's page is only checked: `mc gate --write` would also accept changed results.
+    if page.name == GATE_PAGE or not page.sections:
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes((ROOT / "reports" / path.name).read_bytes())
         return
     if page.name == EXAMPLE_PAGE:
@@ -350,7 +355,7 @@ def main(arguments: Sequence[str]) -> int:
         nargs="*",
         default=[*pages],
         metavar="PAGE[:SECTION]",
-        help=f"{', '.join(pages)}; a section is named as in a link: speed:start-up",
+        help=f"{', '.join(pages)}; a section is named as in a link: speed:safety",
     )
     parser.add_argument("--quick", action="store_true", help="tiny sizes, to test the set-up")
     parser.add_argument(

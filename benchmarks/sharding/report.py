@@ -16,6 +16,24 @@ Records: TypeAlias = Mapping[str, Record]
 _STATES, _NODES, _CORES_PER_NODE = 10**11, 32, 8
 """The search whose cost is predicted."""
 
+_FORMULAS = """\
+For *S* states in *d* levels, on *n* nodes of *c* cores:
+
+| cost | estimate |
+|---|---|
+| time | *S* · *t* / (*n* · *c* · *e*) |
+| disk | *S* · *b* |
+| reads | *S* · *b* · *d* / 2 |
+
+A state takes *t* on one core, and *b* bytes when the store is largest. *e* is the efficiency of
+a cluster, and 1 without one. A wide level reads all earlier states in sequence, but a narrow one
+skips most blocks. Measure *t* and *b* for your spec with `--store`, `--time` and `--json`."""
+_CAVEATS = """\
+The prediction is optimistic. It assumes that the storage and the network keep up, and that 32
+nodes are as efficient as two on one machine, although 31 of 32 successors then leave their node
+instead of half. A larger model also has more levels and more successors for each state, which
+raises *t*. There are 64 shards, so more than 64 nodes gain nothing."""
+
 
 def format_report(records: Records) -> str:
     """Return a table for each model and, if a cluster was measured, the cost model."""
@@ -59,7 +77,7 @@ def format_cost_model(records: Records) -> str:
     )
     return "\n\n".join(
         [
-            "The manual [defines *t*, *b* and *e*](../docs/how-to/scale.md#cost-model).",
+            _FORMULAS,
             format_table(header, costs),
             f"*e* is {efficiency:.2f}: the rate of `{plan.RAY}` over that of `{plan.ON_DISK}`.",
             f"**A prediction, not a measurement:** {search}, with the same depth and costs.",
@@ -67,6 +85,7 @@ def format_cost_model(records: Records) -> str:
                 ("states like those of", "time", "disk", "reads from the store, all nodes"),
                 (_prediction(each, efficiency) for each in models),
             ),
+            _CAVEATS,
         ]
     )
 
