@@ -27,20 +27,18 @@ REAL_CODE = DOCS / "how-to/real-code.md"
 GUIDES = (
     "reference/language/summary.md",
     "reference/language/specs.md",
-    "reference/language/dump.md",
     "reference/language/liveness.md",
-    "reference/language/refinement.md",
+    "reference/language/processes.md",
     "reference/language/components.md",
     "reference/language/compiled-subset.md",
-    "reference/language/python-tier.md",
+    "reference/language/not-compiled.md",
     "how-to/byzantine.md",
-    "how-to/cookbook.md",
     "how-to/faults.md",
+    "how-to/large-models.md",
     "how-to/from-tla.md",
     "how-to/mutate.md",
     "how-to/proofs.md",
-    "how-to/sweep.md",
-    "explanation/byzantine.md",
+    "reference/proofs.md",
     "explanation/soundness.md",
     "reference/guarantees.md",
 )
@@ -50,6 +48,7 @@ PAGES = [
     WORKED_EXAMPLE,
     REAL_CODE,
     *(DOCS / name for name in GUIDES),
+    ROOT / "tests/docs/byzantine_sessions.md",
 ]
 
 _BLOCK = re.compile(r'^```(\w+(?: title="logs/\S+")?)\n(.*?)^```$', re.MULTILINE | re.DOTALL)
