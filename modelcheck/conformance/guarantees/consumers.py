@@ -48,10 +48,7 @@ def unmatched(patterns: Iterable[str], names: Collection[str]) -> list[str]:
 def select_processes(
     option: str, patterns: Iterable[str], names: Collection[str]
 ) -> tuple[str, ...]:
-    """Return the processes that an option names.  Raises: `ConfigError` if a glob matches none.
-
-    The exact name of a process, such as `app[1]`, means only that process.
-    """
+    """Return the processes that an option names.  Raises: `ConfigError` if a glob matches none."""
     selected = (name for pattern in patterns for name in sorted(_select(option, pattern, names)))
     return tuple(dict.fromkeys(selected))
 
