@@ -15,9 +15,15 @@ from collections.abc import AsyncGenerator, Callable, Coroutine
 from contextvars import Context
 from functools import cache
 from itertools import count
-from typing import Any, NoReturn, Self, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar
 
 from modelcheck.lang import Disabled
+
+if TYPE_CHECKING:
+    # The stubs call the other's methods abstract, so mypy would reject `EventLoop()` in a spec.
+    from asyncio import BaseEventLoop as _Loop
+else:
+    from asyncio import AbstractEventLoop as _Loop
 
 _T = TypeVar("_T")
 
@@ -71,7 +77,7 @@ def _install_audit_hook() -> None:
     sys.addaudithook(_refuse_blocking_event)
 
 
-class EventLoop(asyncio.AbstractEventLoop):
+class EventLoop(_Loop):
     """An event loop for a field of a spec.  Within `with loop:`, it is the running loop."""
 
     def __init__(self) -> None:
