@@ -6,7 +6,7 @@ from support.engines import load_program
 import modelcheck
 from modelcheck.tla.module import export_module
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("a name")
 
 SPEC = """
 from dataclasses import dataclass, field

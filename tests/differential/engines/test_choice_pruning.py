@@ -14,7 +14,7 @@ from modelcheck.passes.guard_hoisting import is_closed_guard
 from modelcheck.runner.drivers import python
 from modelcheck.runner.drivers.native import explore
 
-pytestmark = pytest.mark.thorough
+pytestmark = pytest.mark.thorough_except("a later guard fails")
 
 SPEC: Final = """
 from modelcheck.lang import *
