@@ -9,6 +9,9 @@ instead.
 other module outside the standard library counts as a library.  The guess may affect only messages,
 never the engine or a verdict.
 
+The short note has no rewrites and no slow modes.  JSON still has those, and `--engine native` lists
+what is not compiled.  The note is given in full if a line of the user's own looks like a mistake.
+
 Tests: `tests/cli/reports/test_library_objects.py`.
 """
 

@@ -1,4 +1,15 @@
-"""Choose a spec's tier: compiled, run by the Python engine, or rejected with all its errors."""
+"""Choose a spec's tier: compiled, run by the Python engine, or rejected with all its errors.
+
+A spec is rejected if its meaning is unclear, as with an undefined name, a missing decorator or a
+comparison that is never true.  One run reports all static errors, except that type errors wait
+until the file can be imported.
+
+A spec that is not compiled gets a note on standard error, before the search.  It lists the
+statements that stop the compiler, whose bodies may hide further ones.  Iteration orders come last,
+since they may cost only symmetry reduction; with a symmetric sort, every such place is listed.  A
+rewrite is proposed only if it keeps the verdicts, or corrects code that raises.  A type in a note
+is the inferred one, which may include values that never occur.
+"""
 
 from __future__ import annotations
 

@@ -23,6 +23,11 @@ order.  It has `options.defers_order_checks`, and `accelerator.py` checks its or
 
 Passes that few specs need are imported where they are used, to save start-up time.
 Tests: `tests/unit/compiler/checks/`, `tests/differential/constructs/test_saved_references.py`.
+
+The rewrites in `references/` preserve CPython's meaning.  The alias analysis then accepts a spec
+only if no object is mutated while a second name for it is still read, and no two places share an
+object that a step may mutate.  Values and references then agree
+(`tests/differential/constructs/test_references.py`).
 """
 
 from __future__ import annotations

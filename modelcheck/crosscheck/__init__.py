@@ -16,4 +16,21 @@ sequence.  It imports only `modelcheck.lang`.  Read it in this order:
     compiled     compiled code against the class, on single states
     sampling     which steps are walked, and their lookup in the visited set
     fair_cycles  liveness, decided again on a graph that was walked completely
+
+The instance is never copied.  To try another step it replays its path, and `old(self)` is a second
+instance, one step behind.  These are compared:
+
+- On walks beside the engine: fields, exceptions, and the values of safety claims, covers, `@final`
+  methods and constraints.  Some steps that the engine does not offer are tried, with guessed
+  arguments.
+- The visited set of an exhaustive search must have the representatives of the walks' states and of
+  their successors, also in a store or a cluster.
+- In those states, and in stored states of all depths, each compiled successor must be that of the
+  Python engine.
+- Under symmetry reduction, a permuted state must have the permuted successors.  It must also have
+  the same representative, which must look like a permutation of it.
+- Each counterexample and witness is replayed, with the claim at its end.
+
+`docs/explanation/soundness.md` lists what the cross-check does not see.  Keep that list current
+when you change what is compared.
 """

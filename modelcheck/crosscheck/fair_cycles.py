@@ -3,6 +3,9 @@
 "Efficient model checking in fragments of the propositional mu-calculus", LICS 1986.  There is no
 automaton, no search for components and no symmetry, so nothing is shared with `liveness/`.
 Conditions and `@fair` methods run on live instances, one for each state.
+
+This runs after a tour of the whole graph.  It takes the fairness from the decorators, and also
+decides `@recoverable` claims.
 """
 
 from __future__ import annotations

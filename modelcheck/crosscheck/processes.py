@@ -3,6 +3,19 @@
 The file is executed as written.  Of its expansion only the layout is used, to name what is found in
 the suspended frames: the class that stands for a location, and the locals that it saves.  A frame
 shows neither its temporaries nor why it is in a `finally`, so copies of a location are one place.
+
+Locations, saved locals and the remaining items of loops are compared like fields, so every
+cross-check also tests the pass that turns processes into actions.  It trusts that pass only to say
+which locals are live, and whether a process begins at "start".
+
+- Of the copies of a location, only the locals that all of them save are compared.  The walks of
+  `prove` and `bmc` take the hidden parts from the IR.  A saved exception is compared only by its
+  class.
+- A blocked step ends its generator, and is undone by replaying the path.
+- `throw` and `cancels=` call `generator.throw`.  `unwinding.py` says where cleanup departs from
+  CPython.
+- An evaluation error that is reported before cleanup replays if the step raises an exception that
+  no enclosing `except` catches, other than one that ends in a bare `raise`.
 """
 
 from __future__ import annotations

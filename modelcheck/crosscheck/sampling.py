@@ -7,6 +7,21 @@ until it is stuck.
 A model that is too large for a tour is sampled, and a sample misses what few states do.  So the
 search records witnesses for each branch of each action: the first state that takes it, and a few
 later ones.  The walks count the branches that they compare, and then go to those that are rare.
+
+A sample walks the search tree's paths to a deepest state, to states of evenly spread depths, and to
+witnesses.  Seeded random walks are always added, and are all that a store or a cluster gets, since
+it keeps no tree.  If the other walks have missed a branch, one more goes to its first witness,
+takes the step, and continues for two steps, or eight of a process.  A large model also gets walks
+to further witnesses of the branches that were compared fewer than three times.
+
+With 50 actions or more, the states on tree paths and beyond witnesses get guessed arguments only
+for their enabled actions and for a random 20. Tours, random walks, witnesses and dead ends get them
+for all.
+
+What a branch is depends on the engine: see `engines/native/abi/branches.py` and
+`compiler/python_tier/branch_probes.py`.  A compiled spec under `--engine python` has one for each
+action.  A state that compiled code hands to the Python engine shows none.  A few such states are
+walked to, and each counts as a branch that was not compared.
 """
 
 from __future__ import annotations

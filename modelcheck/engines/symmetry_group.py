@@ -6,6 +6,31 @@
 Two elements of a symmetric sort are interchangeable if swapping them changes no constant that the
 spec reads.  The group consists of the permutations that keep each element within its class.  Each
 is a product of such swaps, so it preserves the constants too.
+
+Constants that only a variant reads do not count.  A sort of three or more elements gets a note if
+its constants tell them all apart.
+
+The search stores one *canonical state* from each orbit.  Write `pi s` for the state `s` permuted by
+`pi`.  The reduction is sound because:
+
+1. Steps are equivariant: if `s` leads to `t`, then `pi s` leads to `pi t`.  Elements are only
+   compared for equality, used as keys and copied, and nothing that distinguishes them is compiled
+   (`compiler/checks/loop_commutativity.py`, `iteration_order.py`).  The initial states are closed
+   under the group too.  By induction over traces, every reachable orbit is stored, at its true
+   depth.
+2. A state claim is invariant when taken over all bindings.  So such claims, and deadlock, are
+   evaluated only in canonical states.  This does not cover temporal claims, which follow one
+   binding through several states (`liveness/quotient/`).
+3. Step claims are evaluated before canonicalisation, since `s` may have no step to the canonical
+   state of `t`.
+4. A path of canonical states need not be a trace, so the trace is rebuilt from a real initial state
+   (decision 013).  By 1, some step always leads to the next orbit.
+
+Nor does symmetry change which counterexample is reported.  A shortest trace follows the BFS levels,
+and the least number of remaining faults is the same throughout an orbit.  All further tie-breaking
+uses the real steps (`tests/properties/test_best_traces.py`).
+
+Equivariance concerns values.  `passes/fallible_searches.py` extends it to errors.
 """
 
 from __future__ import annotations

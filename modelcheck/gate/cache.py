@@ -15,6 +15,10 @@ machine, the time or other files.
 Any function of the file may run too, in the search or, like a property, on import.  We do not
 follow calls.  Python reaches the outside only through an import, a builtin or reflection, so a
 hermetic module names none of these anywhere, except those that are known to be pure.
+
+So nothing is cached if a function has an `import`, or names `open`, `input`, `id`, `getattr` or
+`__globals__`, whether or not it is called.  Nor is a spec cached that constructs a dataclass in a
+field's default.
 """
 
 from __future__ import annotations

@@ -2,6 +2,14 @@
 
 Reading every file is slow, so a digest is itself cached under the paths, sizes and times of the
 files, as in git's index.
+
+A package counts by the content of its Python files, so installations of one release share their
+entries.  Once the checker's files have changed under a process, it stores nothing for a spec.
+
+Compiled code is cached under a digest of the typed IR, the symmetry group, this package, the
+versions of LLVM and Python, and the CPU.  The digest for the actions omits the bodies of claims,
+and conversely.  The code generator is given only what the digest covers.  Another release generates
+the LLVM IR again, and reuses the object code of the same text and passes.
 """
 
 from __future__ import annotations

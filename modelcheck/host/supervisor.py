@@ -7,6 +7,13 @@ without a result has crashed, whatever its exit code.  One that overruns a limit
 
 Children are forked on Linux while the parent has a single thread, and spawned otherwise, so the
 work must be picklable.
+
+Each command gets a child, as does each file of a folder, job of a gate, cell of a sweep and batch
+of mutants.  A spec that calls `os._exit(0)` therefore gets no result (MC374), and a child that is
+killed never leaves a `holds`.  Only a rejection is passed on from a child that exits without
+reporting.  A spec's threads and exit handlers end with its child, and a process that its module
+forks ends where the module does.  Outside Linux, a child that is inside a builtin ends only when
+that returns.  None of this is a security boundary.
 """
 
 from __future__ import annotations

@@ -2,6 +2,12 @@
 
 No IR operation makes a new string, so every string at run time occurs in a constant or in a
 `Literal` type.  Back ends therefore treat `str` as an enum whose members are the pool.
+
+An operation on strings is a table that CPython fills during lowering, until the pool is stable.
+CPython may still use an input without an entry, since a field can leave its bounds within a step,
+and `--for-all` has the bounds of one size.  The native engine then takes the slow path, and
+`mc bmc` switches to explicit search.  A proof or a recheck counts only if `evaluation`, or a
+separate induction, shows that no lookup misses.
 """
 
 from __future__ import annotations

@@ -10,6 +10,10 @@
 A probed clause is an obligation: wherever it is evaluated, the opposite value would violate the
 claim.  If it is never evaluated, the claim holds vacuously, whatever the clause says.  Clauses
 that only short-circuit the rest are not reported, since a claim may be stronger than necessary.
+
+Hits on the slow path count too.  One state per orbit suffices, because claims are evaluated for all
+bindings.  `tests/differential/engines/test_vacuous_clauses.py` confirms this by editing each
+clause.
 """
 
 from __future__ import annotations

@@ -3,6 +3,23 @@
 `any(log[-1] for log in self.logs.values())` has one value in every order, but an empty log raises
 only if it comes before the deciding one.  CPython's order of a dict or set is not part of a state,
 so both engines run such a loop to its end.  Every other loop may stop early.
+
+`mc bmc` runs these loops to their end too.  One that the class cannot run in this way, such as
+`any(map(...))`, is not compiled (`compiler/search_sites.py`).
+
+Under symmetry, an error could occur only in a permuted state.  With a nontrivial group, compiled
+code therefore runs every iteration over an unordered collection, or a list built from one.  A state
+then raises exactly if its permutations do, and the slow path turns symmetry reduction off.  A
+choice without options has the same problem.  So a step that is disabled inside such a search takes
+the slow path too, and a loop that returns may contain neither such a choice nor a `require`
+(MC189).
+
+`mc prove` encodes the canonical order, so it, the gate and a recheck apply
+`proofs/prove/side_conditions/iteration_order.py`.  An exhaustive search can establish the first two
+of those conditions, but only up to 200,000 states, and if no parameter is symbolic.  A proof for
+all sizes of a sort needs none: its encoding has no order, and raises if any element does.
+
+None of this covers a search in a temporal property.
 """
 
 from __future__ import annotations

@@ -10,6 +10,11 @@ require(all(n[p] > p for p in P))               for p in P:
                                                     n[p] = oneof(S)
                                                     require(all(n[p] > p for p in P if p in n))
                                                 require(all(n[p] > p for p in P))
+
+A guard moves only if neither it nor the code that it passes can raise, so behaviour is preserved.
+Suppose that a guard chooses but can neither raise nor assign, and the step is then disabled without
+a further choice.  Compiled code skips that guard's other choices, since each of them would disable
+the step too.
 """
 
 from __future__ import annotations

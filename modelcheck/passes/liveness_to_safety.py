@@ -8,7 +8,7 @@
 
 Without a cycle, a fair behaviour ends by stuttering in a state that enables no fair step.  The
 claim holds if no such state is pending, and no step escapes.
-See docs/contributing/soundness-arguments.md.
+The header of `liveness/acyclic/` has the argument.
 
 In `implies(premise, formula)`, a state is pending only if it also satisfies the premise's `p`.  The
 last state decides the premise, provided that:

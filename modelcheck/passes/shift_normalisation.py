@@ -7,8 +7,20 @@
 
 The result is an ordinary spec, so every search applies to it.  A state records the shift of the
 step that entered it, and `old(self)` is lowered by that amount.
-`engines.python.choice_enumeration` does the same for the spec's class;
-docs/contributing/soundness-arguments.md has the argument.
+`engines.python.choice_enumeration` does the same for the spec's class.
+
+The front end ensures that a shift by a multiple of the period commutes with every action and claim,
+and that the least value never falls.  Therefore:
+
+- Behaviours correspond one to one.  A toggle bit keeps a pure shift from being taken for
+  stuttering.  Adding up the shifts gives the real trace, which the unchanged class replays.  Step
+  claims and refinements see both states at one offset.
+- Fairness follows the real value.  A cycle without a shift keeps each fairness set the same.  Any
+  other rises forever, so a set whose arguments hold a value of the sort is eventually disabled.
+  Every step out of a state that a shift entered therefore counts as taking such a set.
+- A claim's parameter is a prophecy variable (`parameter_tracking.py`), whose margin comes from the
+  claim's constants.  Some behaviour fixes each integer or an equivalent one, and only such
+  behaviours are checked.
 """
 
 from __future__ import annotations

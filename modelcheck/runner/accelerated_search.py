@@ -23,6 +23,9 @@ Soundness rests on three guarantees of other modules:
 - For the cross-check, which compares stored states with plain CPython: `HeldSearch` passes on the
   states of a search only when `accept` is called, so it never sees those of a discarded search.
 
+The tier also searches again after a stuck process or a violation of a recoverable claim.  Hunts use
+the accelerator too, but simulations do not.
+
 Tests: `tests/differential/engines/test_accelerator.py`, and `test_accelerated_lassos.py` beside it.
 """
 

@@ -1,4 +1,14 @@
-"""Run the cross-check on a result, and withdraw the verdicts that it contradicts."""
+"""Run the cross-check on a result, and withdraw the verdicts that it contradicts.
+
+The default budget grows with the spec and the search.  It counts work and not seconds, so a command
+always compares the same sample.  `reports/testing.md` says which seeded faults it catches.
+
+The verdict stands if a step cannot be replayed, as when its argument is one of several equal
+mutable objects.  For an action with thousands of outcomes, the check of a compiled spec runs a
+sample.  On the Python tier it runs them all, which can take far longer than an accelerated search.
+If an accelerator merges states of the tier, the report may count more transitions than were
+generated, or say "up to symmetry" for one state of each merged group.
+"""
 
 from __future__ import annotations
 

@@ -18,6 +18,35 @@ The Python tier presumes that no shared object is mutated, so that sharing adds 
 is, and the spec has processes, the next attempt records sharing, as other commands always do.
 For `mc check`, it also presumes that `is` meets no tuple or frozen record, and so interns those.
 And it presumes that each field is a tree; otherwise the next attempt stores object graphs.
+
+The presumption about `is` is that each right operand is a mutable object or a singleton, such as an
+enum member.  `mc check` may therefore count fewer states and steps than a manifest has, since the
+gate never presumes this.  With `happened`, even their verdicts can differ.  Nor does `mc check`
+presume it if the spec has:
+
+- a temporal claim, a refinement, a timeout, a constraint on steps, a check for stuck instances, or
+  `possible`;
+- `cached_property`, `__eq__`, `vars`, `__dict__`, an object's method as a value, a way around
+  attribute lookup (`SlowMode.RAW_ACCESS`), a module such as `pickle`, or an `is` in a module
+  outside its folder.
+
+The compiler's presumptions about strings and records are these.  All but the first fail to the
+Python tier.
+
+- A plain `int` in an f-string, `str`, `%` or `format` is in a table.  That starts with 0 to 7, and
+  grows up to 1,024 strings.
+- In `f"{name}/lock"` or `"lock:" + name`, stored or used as a key, `name` is not itself built from
+  a plain `str`.
+- An item or key of `min`, `max` or `sorted` is not `None`.
+- In `row[key] = x` on a dict that is a record, the dict has the key.
+
+Where a field has a bound, a value of another type is an evaluation error instead.
+
+`mc prove`, `mc export` and `proved` claims first test the presumptions on up to 200,000 states.
+They reject a spec that would move to the Python tier, except that an action that leaves `None` in a
+plain field is still exported.  TLC can miss an exception only if its handler is omitted, and it
+arises in an unused value inside a helper or a loop.  `--store`, `--cluster`, `mc mutate` and
+`mc doc` presume too.
 """
 
 from __future__ import annotations

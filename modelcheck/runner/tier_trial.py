@@ -14,6 +14,10 @@ dropped wherever the accelerator would report other counts, get further within a
 wider cross-check. Its budget counts steps and lines, so without `--time` the same engine answers on
 every machine.
 
+`mc check` allows 6,000 steps.  If the trial answers, the JSON report's `engine` is `python`.  There
+is no trial with `--engine native`, `--keep-going`, `--memory`, `--profile`, or `--cross-check` with
+a number or `all`.
+
 Tests: `tests/verdicts/test_avoided_work.py`.
 """
 

@@ -14,7 +14,6 @@ ARCHITECTURE: Final = ROOT / "docs/architecture.md"
 PAGES: Final = (
     ARCHITECTURE,
     ROOT / "docs/contributing/algorithms.md",
-    ROOT / "docs/contributing/soundness-arguments.md",
     ROOT / "docs/explanation/soundness.md",
     ROOT / "tests/README.md",
     *sorted(ROOT.glob("docs/decisions/*.md")),

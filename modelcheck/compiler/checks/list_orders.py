@@ -25,6 +25,26 @@ The facts presume two things, which the checks that use them verify:
 That is not circular: the facts hold up to the first operation that observes an order, so that
 operation is reported.
 
+These cases complete the argument:
+
+- Iterating a set, dict or sort: exchanged elements are unequal, and a dict's items have unequal
+  keys.
+- Concatenation, branches and calls: an exchange lies within one operand.
+- A list that is optional or in a tuple: the whole value is marked, with the exchanges of all its
+  lists.  It may only be passed on, tested for `None` or taken apart.  A helper may so return the
+  list, `None`, or a tuple with no other list.
+- A filter `key == k`, to which `key=` is lowered: if the keys of two elements differ, one of their
+  blocks is empty.  This does not hold in a `next` that may raise, which skips the errors of later
+  elements.
+- A loop that writes under a key: exchanged iterations use different entries, if all reads and
+  writes have the differing part at one position of the key.  A branch of a `match` or `isinstance`
+  may write any field if no unordered loop makes items of its class.
+- Anything else: the list must have no exchanges left, or the operation must ignore order.
+
+A fact about a helper covers all its calls.  Early exits get no benefit, since the engines may run
+such a loop to its end.  Every back end must keep the order of a concatenation and of nested
+clauses, even in a list that is marked as unordered.
+
 Tests: in `tests/differential/engines/test_generated_handlers.py`,
 `test_a_nearly_symmetric_handler_is_not_compiled` lists near misses, to which a new rule adds one.
 `test_a_symmetric_handler_is_newly_compiled` guards the precision.

@@ -4,6 +4,11 @@
     found.append(m)             it is `list[Message]`, so the spec is lowered again
 
 A round declares each local with the type that the earlier rounds found, as an annotation would.
+
+A value counts also if it is added through an alias or by a helper.  A local may be reused for a
+value of another type.  A helper's result has the union of the types that it returns.  Where two
+`frozenset`s, `Map`s or variable-length tuples meet, as in `a if c else b`, the result has the union
+of their element types.
 """
 
 from __future__ import annotations

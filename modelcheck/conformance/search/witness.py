@@ -7,6 +7,10 @@ intervals proportional to its size, and at the end; of a long list that a step a
 last `_COMPARED_PREFIX` earlier items are compared.  Large collections keep their implicit entries
 (`ImplicitEntries`), and lists that only grow get an index (`IndexedList`), unless the replay then
 fails.
+
+A collection counts as large above 64 items, and the intervals also grow with the length of the
+trace.  The search does not enumerate the arguments that a log gives, and takes the others from the
+leading guards.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Backward reachability over the states of the native engine, which may be orbits."""
+"""Backward reachability over the states of the native engine, which may be orbits.
+
+A quotient preserves AG EF only for a condition that its group preserves: the whole group would
+confuse "`p` can get the lock" with "someone can".  So the engine searches again with the stabiliser
+of one binding from each orbit.  For one parameter of a sort of size N, that graph is at most N
+times as large.
+"""
 
 from __future__ import annotations
 

@@ -8,7 +8,7 @@ one of them, so it could miss an error that the full graph reports.
 Thorough compiled code runs every iteration, and bails out if one raises, so one state speaks for
 its whole orbit. `product` runs that code beside CPython, on each step that it labels. A bailout
 raises `NeedsFullGraph`, and the full graph then decides whether the error is real.
-See "Errors and iteration order" in `docs/contributing/soundness-arguments.md`.
+See also `passes/fallible_searches.py`.
 """
 
 from __future__ import annotations

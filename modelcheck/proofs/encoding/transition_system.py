@@ -5,6 +5,12 @@ further free variables, implicitly existentially quantified.
 
 NOTE(constants-by-name): z3 identifies constants that have the same name and sort.  A variable that
 is not part of the state gets the prefix `the ` wherever a field or action could share its name.
+
+A clash of names would silently lose models, and could prove a false claim.  A state variable's name
+contains its field and its position there, and is numbered if two would collide.  Choices and
+parameters are prefixed with their action, which no field is named like.  Every other name contains
+a space, and an unrolling appends `@` and the step.  `proofs/smt/smtlib.py` refuses to write an
+ambiguous script (`tests/differential/proofs/test_name_independence.py`).
 """
 
 from __future__ import annotations

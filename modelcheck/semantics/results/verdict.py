@@ -1,4 +1,10 @@
-"""Verdicts, search statistics, limits and cross-checks, shared by all engines."""
+"""Verdicts, search statistics, limits and cross-checks, shared by all engines.
+
+`Holds` can be built only from a `Completeness` without a cutoff, other than a constraint that the
+user has accepted.  A variant, a row of the gate or a cell of a sweep passes only if no phase was
+cut short (`tests/cli/process/test_cut_short.py`).  A wall-clock limit never yields a verdict, even
+for the gate's proofs (`tests/verdicts/test_limits.py`).
+"""
 
 from __future__ import annotations
 

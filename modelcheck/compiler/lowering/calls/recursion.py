@@ -7,6 +7,11 @@
 
 As after an unrolled `while`, that `Fail` has `is_limit`.  Every level either does what CPython does
 or reaches it, whichever depth is chosen and whichever result type is guessed for `beyond`.
+
+The depth is 16 recursive calls, or fewer if the code would be too large: about 6 for a helper that
+calls itself twice or in a loop.  Beyond it, TLC may report a failed `CHOOSE`.  The mutable
+arguments of a recursive helper, and the fields in which it stores them, are all assumed to be
+aliases.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Flow-sensitive type narrowing from `isinstance` and `is None` tests."""
+"""Flow-sensitive type narrowing from `isinstance` and `is None` tests.
+
+Without such a test, `self.job.owner` is an evaluation error where CPython raises, as is reading an
+unassigned local.  So is `None` as the argument of `remove`, `index` or `pop`.  A helper, `get` and
+`discard` accept it, whatever the annotation says.  Elsewhere, an optional value is presumed not to
+be `None` (`runner/speculation.py`).
+"""
 
 from __future__ import annotations
 

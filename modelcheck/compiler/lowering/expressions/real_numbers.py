@@ -9,6 +9,8 @@ CPython compares an integer with a float exactly, and rounds the quotient of two
 If both are below 2**53, rounding never makes a fraction an integer, so the rewrites are exact.
 
 A proof for every `N` gets `2 * n > N` instead, and so takes the quotient to be exact at any size.
+
+A dividend of 2**31 or more takes the slow path, and a proof must exclude it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Convert Python objects and module-level constants to typed IR values."""
+"""Convert Python objects and module-level constants to typed IR values.
+
+A nested tuple has a fixed length.  If the spec does not compile that way, an annotation decides, as
+in `LOGS: Final[frozenset[tuple[int, ...]]]`.  `@process(TABLE)`, `@process(tuple(TABLE))` and
+`f(*TABLE)` compile for a global dict that is written with literal keys in the same file.
+"""
 
 from __future__ import annotations
 

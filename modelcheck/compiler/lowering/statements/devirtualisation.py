@@ -20,6 +20,9 @@ original error, so it is always safe to refuse.
 
 The rewrite is on the AST.  `lower_expr` serves to inspect an operand, and emits no statement.
 
+The owner may be conditional, as in `self.leader or self.backup`, if no call can change which one it
+is.
+
 Tests: `tests/differential/constructs/test_function_forms.py`.
 """
 

@@ -11,6 +11,11 @@
 The bound comes from a ranking function (see `_RankingTerm`), a shrinking collection or a default.
 It is only an estimate, since an alias or a helper may undo the progress: a loop that exhausts it
 ends in a `Fail` with `is_limit`, never in the statement after it.
+
+The default is 64. Beyond the bound, `mc check` takes the slow path, where a loop that does not end
+within 1,000,000 iterations is an evaluation error.  `mc bmc` and `mc prove` report MC120, and an
+exported module fails an `Assert`.  No back end continues after the `Fail`, so `mc prove` proves no
+claim of such a spec without `evaluation`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,19 @@
-"""The reasons for which compiled code hands a state, or a whole spec, to the Python engine."""
+"""The reasons for which compiled code hands a state, or a whole spec, to the Python engine.
+
+Values never wrap: compiled code bails out if a step or claim may raise, or exceed its bits or its
+arena of 512 KiB.  It also does so where CPython would go on:
+
+- A field is outside its bounds only during a step, unless the action itself then checks or corrects
+  it.  A temporary such as `self.seen | {x}` is held to the field's bounds too.
+- An error occurs in a `@final` method, or after the deciding element of `any` or `all` over a
+  symmetric sort.
+
+An evaluation error is noted as a slowdown only if it costs symmetry reduction.  A bailout in
+`@init` or a temporal claim is noted from 1,000 states on.
+
+Two miscompilations of LLVM 22 are avoided instead: see NOTE(widths) in `llvm/emitter.py` and
+NOTE(tables) in `llvm/module.py`.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,12 @@ branches left, so the loops over bindings contain no call and write no shared me
 A bit has `SAMPLES` slots.  Slot `n` keeps the first state that sets it, among the one in `4 ** n`
 whose address has `2 * n` leading zeros in its hash.  So the slots have about the 1st, 4th, 16th
 such state and so on, whatever the threads do.  The bit is pending until its last slot is filled.
+
+The branches are the outcomes of `if`, `while`, conditional expressions, `and`, `or`, filters and
+`dict.get`; the bodies of loops and comprehensions; the end of a loop with a `return`; and passing a
+guard that follows a branch.  Each call of a helper has its own, and so has each location of a
+process.  Disabled steps have branches too, apart from their first guard, so that the cross-check
+notices a lost step.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Assign each claim a bit in the masks of the compiled evaluators, and each clause a probe."""
+"""Assign each claim a bit in the masks of the compiled evaluators, and each clause a probe.
+
+A search has 62 bits each for state and step claims.  Excess invariants share one bit.  If that is
+ever set, the search is repeated with a bit for each.
+"""
 
 from __future__ import annotations
 

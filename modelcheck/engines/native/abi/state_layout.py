@@ -16,6 +16,10 @@ most 64 bits never crosses a word boundary, and one with a boxed part has its wo
 
 If the spec has a step constraint, the last bit of a state is the excluded bit: it is set in the
 target of a step that the constraint rejects.
+
+Unused bits are 0, and a sparse collection has no duplicates.  The hash table compares all words, so
+a collision never hides a state.  Running out of state ids is inconclusive
+(`tests/unit/engines/native/test_kernel_limits.py`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,17 @@
-"""Detect values that exceed the capacities of a layout, and widen the layout for them."""
+"""Detect values that exceed the capacities of a layout, and widen the layout for them.
+
+Any capacities are sound, because compiled code treats them as bounds, and bails out before a value
+exceeds one.  The Python engine then runs the declared spec.  If a value does not fit, the layout
+widens before any successor of that state is stored, and the state's steps are counted afresh.
+
+Re-encoding is injective and commutes with permutations, so distinct orbits stay distinct.  Each
+state keeps its id, parent and level.  It is canonicalised again, because the representative depends
+on the layout.  A parameter with a domain gets the bounds of the domain's members, so no binding is
+lost.
+
+Tests: `tests/differential/engines/test_widening.py` starts generated specs with the least
+capacities.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,14 @@
 
 Both may bail out to the Python engine.  Coverage probes record which abstract actions are matched
 (see `coverage_probes`).
+
+By induction over steps, every trace maps to an abstract trace up to stuttering.  Compiled code maps
+both states of a step, and tries every abstract action, binding and choice.  The Python engine
+checks one initial state for each image.
+
+The mapping is equivariant like a claim, and the group also fixes the abstract spec's constants.  So
+a step has an abstract counterpart exactly if its permutations do.  If the mapping could raise in
+some order, the search restarts without symmetry reduction.
 """
 
 from __future__ import annotations

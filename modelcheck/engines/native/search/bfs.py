@@ -2,6 +2,10 @@
 
 States are expanded in discovery order, as in the Python engine, so ids and counterexamples do not
 depend on the number of workers.
+
+Workers take chunks of a level, and commit their successors in chunk order.
+`kernel/successor_filter.py` shows which successors a worker may drop.  Dropped steps are still
+counted, and checked against the step claims (`tests/unit/engines/native/test_kernel_search.py`).
 """
 
 from __future__ import annotations

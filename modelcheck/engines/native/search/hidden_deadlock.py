@@ -1,4 +1,7 @@
-"""Find the first hidden deadlock among the candidates that the kernel flagged."""
+"""Find the first hidden deadlock among the candidates that the kernel flagged.
+
+The hidden deadlocks are the greatest set of candidate states that is closed under steps.
+"""
 
 from __future__ import annotations
 

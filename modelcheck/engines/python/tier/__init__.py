@@ -21,4 +21,20 @@ Each line below imports only those after it.
     instances         freeze and thaw an instance, with a tree for each field
     watching/         detect a change outside the state
     state/            the parts of a stored state; the diagnostics
+
+A copy keeps exact classes and contents.  A `Counter` loses its zero counts after each step, unless
+it is a library's or only locals of processes hold it.  The other three differences change no
+verdict:
+
+- A dict's keys may be reordered, but only where a conservative analysis finds no use of the order
+  (`compiler/python_tier/observations.py`).  `steps.py` also tries those dicts reversed.
+- Shared objects become separate, but sharing that `==` or `is` could reveal stays in the state.
+  Steps also run on every other pattern of sharing that reaches the state.  Mutating a shared object
+  restarts the search with object graphs, which keep all sharing.
+- Sets are iterated in canonical order, and a verdict is for that order.  If it and its reverse
+  differ only in the order of a dict, later steps and claims run on both.
+
+Memoisation assumes determinism, and that every read is recorded (`step_cache.py`).  What escapes
+the checks is listed in `docs/explanation/soundness.md`.
+`tests/differential/engines/test_python_tier_agrees.py` compares the two tiers.
 """

@@ -21,6 +21,19 @@ listed twice, or is a module constant, is shared.  Only then does `aliasing.py` 
 A saved local of a process may refer to an object in a field.  Where the caller can restart the
 search, such locals are first presumed to behave as copies, which gives fewer states.  If a step
 shows otherwise, `HeldReference` restarts it with *references tracked*: all sharing is then kept.
+
+What else a state stores depends on what the spec can observe:
+
+- An exception has its class, `args` and attributes, but no traceback.  `__cause__` and
+  `__context__` are stored if the spec names them.
+- If the spec or a user's module, in any folder, applies `is` or `id` to objects, their sharing is
+  stored.  A third-party package is assumed to do so, and to change frozen dataclasses.
+- With `vars` or `__dict__`, the order of attributes is stored.  With those, or with
+  `object.__setattr__` outside a constructor, frozen dataclasses count as mutable.
+- The value of a `cached_property` is stored, unless both it and its object are deeply immutable.
+
+Traces show the keys of a dict sorted.  In JSON and ITF, a float or a bytes object is the string of
+its `repr`, and an instance is a record.
 """
 
 from __future__ import annotations

@@ -29,6 +29,17 @@ certificate until the user pastes it.
 
 To add a strategy, write a function from `_Problem` to `Attempt | None`, and give it a row in
 `_STRATEGIES`.  Its search belongs in `find/`.
+
+Inferred lemmas are pasted into the class in memory, exactly as printed
+(`preparation/added_lemmas.py`).  The final proof is therefore an ordinary one, over a fresh
+encoding.  For sorts of every size, the cross-check also evaluates the lemmas with CPython at a
+large size.  At one size, if that text is refused or raises, the lemmas become claims of the IR
+instead, and are proved in the same way.
+
+The reachable set is an untrusted candidate too: if the search lost a state, z3 finds the step to
+it.  Its proof always includes `evaluation`, which justifies the bounds that were taken from the
+states.  It trusts that the clauses for "in the set" and "not in the set" together admit every state
+(`proofs/induction/decision_diagram.py`).
 """
 
 from __future__ import annotations

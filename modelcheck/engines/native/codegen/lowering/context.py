@@ -98,7 +98,7 @@ class LoweringContext:
     `possible`; it and `memoiser` are set only within claims. `choices` is the address of the choice
     vector, if choices are allowed. `is_thorough` disables short-circuiting over unordered
     collections, so that whether an element raises does not depend on how symmetric values are named
-    (see docs/contributing/soundness-arguments.md).
+    (see `passes/fallible_searches.py`).
     """
 
     emitter: FunctionEmitter

@@ -5,6 +5,11 @@ entries' `stride` in words and the address of their comparison function (see `ca
 
 Arrays are allocated in an arena on the stack of the function that needs them, and are immutable
 once built, so values share them freely. A routine that allocates returns 0 if the arena is full.
+
+A field that still has its array is therefore unchanged.  Arrays are freed only after a claim, or
+after an expression that yields a number or a truth value and assigns no field.  So a record in an
+array is read one attribute at a time, where it is used, and a search for the same key in the same
+array is not repeated (`tests/differential/engines/test_generated_nodes.py`).
 """
 
 from __future__ import annotations

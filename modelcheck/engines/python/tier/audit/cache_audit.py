@@ -28,6 +28,11 @@ test has failed without it.  From then on, no observation is left to the sample.
 
 In `tests/verdicts/test_library_state.py`, `test_a_global_that_is_no_cache_is_rejected` guards
 against accepting too much, and `test_a_cache_is_accepted` against accepting too little.
+
+A global can pass for a cache wrongly, since only the first 256 states, and as many runs of each
+claim, are tried again after a change, on a budget.  A counter can pass for a statistic if it is
+read only after a test of its exact type, while a cache is filled, or from a copy that is made late
+in the search.
 """
 
 from __future__ import annotations

@@ -23,6 +23,10 @@ Now (False, 3, 4) and (True, 9, 5) are hits.  (True, 0, 6) is a miss, and its ru
 A second cache saves walking the tree of each binding.  `Callee.enabled` has the leaves of all the
 bindings, by the *projection* of the state on every field that some run of the method has read.
 Both caches are bounded and start again when they are full, which costs time, never correctness.
+
+`require(x in c)` gives `x` the members of `c`, converted to its type where they are equal, as `2.0`
+and `2` are.  If `c` has its own `__contains__`, another guard or the type must give the values
+(MC161).
 """
 
 from __future__ import annotations

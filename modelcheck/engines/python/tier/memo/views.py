@@ -15,6 +15,9 @@ false `holds`.  So an operation that is not listed here reads the whole field, a
 of `self.f` that is not instrumented.  To support another method, add it to the view of its class,
 with a probe for all that decides its result or whether it raises: `discard` needs none, but
 `remove` probes membership.  Decision 037 lists the traps.
+
+A whole field is also read by a search or a `pop` of a list, a negative index, a key with its own
+`__eq__`, and every use in a claim.
 """
 
 from __future__ import annotations

@@ -22,6 +22,8 @@ and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps
 `AttributeRecorder` thaws and records, and every probe goes through its `_ask`.  `_TemplateBuilder`
 describes the changes.
 
+An object with slots or its own `__eq__` is read whole.
+
 `tests/unit/engines/python/tier/state/test_attributes.py` compares generated specs with plain runs,
 and its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost
 probe.

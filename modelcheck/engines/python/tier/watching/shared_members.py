@@ -8,6 +8,15 @@ The groups of `globals_snapshot.py` watch these objects too, but do not suffice.
 library's change for a cache, ignore a new `cached_property`, and cannot undo a change to a slot,
 which a library would keep beyond the restart.  So this compares by identity, and undoes everything.
 
+This concerns instances of the user's or a library's classes, in any container, that code also
+reaches through a global or another field.  A trace shows those without `__eq__` by name, as
+`STATES[0]`.
+
+A member with its own name, as in `accounts = [FIRST]`, gets a copy only if code merely reads its
+data attributes.  A change to it is an error (MC402) if code may apply `is` to objects, if the field
+also has items of `STATES`, or if the field's members are copied anyway, for one of the last three
+reasons that MC413 lists.
+
 The tests are in `tests/verdicts/test_default_members.py`.
 """
 
