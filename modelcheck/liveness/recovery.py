@@ -11,11 +11,11 @@ The report names the part of the condition that stays false. If there is none, o
 it lists the fields that can still change. It also says if no state satisfies the condition. The
 note that a state can recover only by a fault fails nothing, and manifests do not list it.
 
-One backward search for each binding starts from those two kinds of state.  The states that it
-misses are closed under all steps and falsify the condition, so each is a counterexample in the full
-graph too.  On a partial graph, a shorter one may be undecided.  CPython replays the first, and
-searches 1,000 states beyond it.  The claim holds only if the graph is complete and no state is
-missed.  The search ignores faults at first, which finds the states that need one.
+One backward search for each binding finds the other states.  Those that it misses are closed under
+all steps and falsify the condition, so each is a counterexample in the full graph too.  On a
+partial graph, a shorter one may be undecided.  CPython replays the first, and searches beyond it.
+The claim holds only if the graph is complete and no state is missed.  The search ignores faults at
+first, which finds the states that need one.
 """
 
 from __future__ import annotations

@@ -5,15 +5,11 @@ level by removing the visited states.  Between two time slices the search is con
 checkpointed.  Every decision is taken at the end of a level, from sums and minima, so the result
 depends neither on the nodes nor on where a run was interrupted.
 
-No result depends on threads, nodes, memory or checkpoints
-(`tests/differential/engines/test_sharded_search.py`):
-
-- A state's shard is a function of its canonical words, so equal states meet in one shard, where all
-  words are compared.
-- A level is closed only after every successor of the one before has reached its owner.
-- Widening re-encodes and repartitions every stored level.
-- The search decides only at the end of a level, from sums and minima.
-- A checkpoint is taken while all nodes are idle.
+A state's shard is a function of its canonical words, so equal states meet in one shard, where all
+words are compared.  A level is closed only after every successor of the one before has reached its
+owner.  Widening re-encodes and repartitions every stored level.  A checkpoint is taken while all
+nodes are idle.  `tests/differential/engines/test_sharded_search.py` varies threads, nodes, memory
+and checkpoints.
 
 Lost work is an error: batches are counted, blocks have checksums, and a level must expand as many
 states as it holds.

@@ -29,20 +29,17 @@ any size withdraws all proofs.  The gate prints an evaluation error as a note, a
 `evaluation` is listed as `proved`.  `run_to_rest` walks at the declared and the smallest size, and
 tests only the fair actions with fewer than 256 bindings.
 
-The formulas that z3 was given must allow each sampled step, and give the claims the same values.  A
-step on which z3 returns unknown is not counted.  The gate samples too, and neither `--time` nor
-`mc gate --cross-check all` enlarges the sample.
+The sample has these limits, which neither `--time` nor `mc gate --cross-check all` lifts:
 
-- With `--for-all`, the formulas are compared at the declared size, the smallest and a large one.
-  At the large size, timeouts are not taken.
-- If a history's order is a relation, each step is also taken in the list form.  The two must agree
-  on the step, their common fields and the claims.
-- Constructed states need not satisfy any invariant (`explicit/branch_probes.py`).  So an encoding
-  must be exact in every state that its type invariant admits, or else call the step an error.
-  Those states may not reach a branch behind a threshold above 1,000 (less in a large state), a
-  large sort or a process.
+- A step on which z3 returns unknown is not counted.
+- At the large size, timeouts are not taken.
+- Constructed states may not reach a branch behind a threshold above 1,000 (less in a large state),
+  a large sort or a process.
 - Where a claim is proved again without a declared bound, only the encoding that has the bound is
   tested.
+
+Constructed states need not satisfy any invariant.  So an encoding must be exact in every state that
+its type invariant admits, or else call the step an error.
 """
 
 from __future__ import annotations
