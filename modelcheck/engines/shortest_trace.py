@@ -2,6 +2,21 @@
 
 Ties are broken by the model's order of transitions, so the result depends on the spec alone.  A
 `PathOracle` says which steps lie on a shortest path; the steps themselves come from the model.
+
+A claim often has hundreds of shortest counterexamples.  The first one found depends on the order of
+storage, and so on symmetry reduction, and may contain needless crashes.  So
+`traces/native_shortest.py` sweeps the BFS levels backwards, and this module follows the best steps
+forwards.  The number of faults is minimal, and the number of switches is minimal within a beam of
+1,024 paths.
+
+- The cost is one single-threaded sweep for each violated claim.  It is advice (decision 046):
+  beyond the budget or a limit, the first trace is reported.
+- A cover's witness is optimised only if the cover is requested by name or the report has diagrams,
+  so a passing check pays nothing.
+- A lasso's length is that of its stem.  Its cycle is the first one found, since comparing all
+  cycles would take a search for each.  The stem and the steps around that cycle are optimised.
+
+Rejected: tracking costs during the search would slow every check, including those that pass.
 """
 
 from __future__ import annotations

@@ -193,7 +193,12 @@ class StepRole(RoleTraits):
 
 
 IMPLICIT_CLAIMS: Final = {kind.value: kind for kind in (ClaimKind.DEADLOCK, ClaimKind.EVALUATION)}
-"""The claims that every spec has without declaring them, by their names in results."""
+"""The claims that every spec has without declaring them, by their names in results.
+
+A report lists them among its `properties` only when they are violated, so their absence means "not
+violated in the states searched".  Always listing them would add two lines of noise to every report
+and sweep.  A separate section would be one more format for scripts to parse.
+"""
 
 STUCK: Final = ClaimKind.STUCK.value
 """A claim of a spec with processes, which has a verdict only if it is selected."""

@@ -4,6 +4,26 @@ A dense collection is a bit vector with room for every possible element.  A coll
 that is too large, or impossible, is *boxed*: compiled code refers to a sorted array of its entries,
 and a state stores that array inline, up to a capacity (see `SparseType`), unless the bit vector
 is smaller.
+
+The type alone decides.  A dense collection has at most 512 bits, and a dense bag at most 64
+possible elements.  An element that has no rank, or is boxed itself, makes its collection boxed.
+Boxed temporaries are immutable arrays in an arena on the stack.  Only fields have capacities, which
+grow on overflow (decision 036), so no analysis has to predict the size of a temporary.
+
+Bit vectors are fastest while they fit in a few registers, but their compile time and cost per
+operation grow with the number of possible elements.  Arrays cost what they hold, and share one
+small run-time library (`engines/native/codegen/values/array_runtime.py`).  Inline storage keeps a
+state a flat vector that depends only on its content, so the kernel hashes, compares and copies it
+without knowing its type.
+
+The price is that every state has room for the largest value of each field, and that symmetry
+reduction sorts the arrays again after each permutation.  If the temporaries exceed the arena's 512
+KiB, compiled code bails out to the Python engine.  It does the same for an unrepresentable value or
+an evaluation error, so it never formats a message.
+
+Rejected: interning values needs a table that all workers share, and makes order and colouring
+depend on the order of discovery.  Arrays that are held in wide integers compile as slowly as bit
+vectors of their size.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Relations and operations on IR types: parts, bounds, assignability, joins, order and overlap."""
+"""Relations and operations on IR types: parts, bounds, assignability, joins, order and overlap.
+
+A union is compiled only if its members cannot compare equal (MC205, MC206).  That includes a union
+that a body infers, as in `True if c else 1`.  CPython compares `NamedTuple`s as tuples, so
+`Request(m) == Prepared(m)`, and a set keeps whichever was inserted first.  No engine may
+distinguish what CPython does not.  Two messages with the same fields therefore need an enum tag, or
+must be frozen dataclasses.
+
+Rejected: a tagging base class is not plain Python, while `match` and type checkers already
+understand `NamedTuple`.  Comparing by class in the other engines would make them silently disagree
+with CPython.
+"""
 
 from __future__ import annotations
 

@@ -99,6 +99,10 @@ def one(sort: type[_E]) -> _E:
     if not elements:
         message = f"{sort.__name__} has no element to name"
         raise ValueError(message)
+    # Every engine must pick the same element to get the same counts.  With a new element for each
+    # call, a constant's meaning would depend on the constants above it.  A choice in `@init` would
+    # give one initial state for each element, all in one orbit.  Distinct fixed elements therefore
+    # need a sort of their own, or `each`.
     return elements[0]
 
 

@@ -1,4 +1,10 @@
-"""Load the abstract spec of a refinement and check that its parameters match."""
+"""Load the abstract spec of a refinement and check that its parameters match.
+
+The abstract module is executed once, with the importing file's parameter values substituted by
+name.  With its own defaults, `-p N=5` would compare five processes with counters for four.
+Executing it twice would duplicate its classes.  A shared sort is a parameter of the abstract file
+only.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Distinguish a library's `Counter`s, which keep zero counts, from a spec's bags (decision 003).
+"""Distinguish a library's `Counter`s, which keep zero counts, from a spec's bags.
 
 A spec's `Counter` is a bag, so its zero counts are dropped after each step.  Code that was not
 written for the checker may rely on them, and dropping them could then hide a violation.  The Python

@@ -235,7 +235,7 @@ def decompose(
 ) -> tuple[Shape, list[PyObject]]:
     """Return the shape and the children of an object that is not a leaf.
 
-    A `Counter` loses its zero counts (decision 003) unless `keeps_zeros`.
+    A `Counter` loses its zero counts unless `keeps_zeros`.
     Attributes are sorted unless `keeps_order`.
     Unless `keeps_caches`, a deeply immutable dataclass loses the values of its `cached_property`s,
     which follow from its fields.

@@ -49,7 +49,16 @@ class Raised:
 
 
 NO_INITIAL_STATE: Final = Step(None, (), (), None, "@init gives no initial state")
-"""The outcome of an `@init` whose guards are false for every choice."""
+"""The outcome of an `@init` whose guards are false for every choice.
+
+It violates `evaluation`, and leaves every claim inconclusive and every cover unreached, even with
+`--keep-going`. "Every claim holds in 0 states" is true and useless, and is what a typo in a guard
+produces.  A variant that is meant not to start must declare `breaks="evaluation"`.
+
+Rejected: `holds` with a note exits with 0, and nobody reads notes in CI.  `inconclusive` alone
+suggests searching further.  The front end cannot know which guards are false.  A deadlock needs a
+state.
+"""
 
 
 @frozen(slots=True)

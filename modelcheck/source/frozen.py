@@ -7,6 +7,16 @@ and calls one method in seven.  So `frozen` has `dataclasses` generate `__init__
 The type checker rejects an assignment to a field.  Nothing does at run time, where that guard would
 also triple the cost of `__init__`.  A class whose instances users hold is therefore a plain
 `dataclass(frozen=True)`.
+
+With plain dataclasses, creating the checker's classes is up to a third of a small check.  Packages
+that may not import `source` use them all the same.  Outside the IR and the API, a plain record may
+be a `NamedTuple`, unless it is a member of a union or is passed to `replace` or `fields`.  For the
+same reason, a module or bundled history that few checks need is imported where it is used.
+`tests/unit/api/test_package.py` keeps it so.
+
+Rejected: `msgspec.Struct`s for the IR save under a tenth, which does not earn a compiled
+dependency.  They also lack field metadata, which a store's digest reads, and cannot leave a span
+out of their equality.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Collect spec files as pytest items, without importing them: a spec, its claims, its variants."""
+"""Collect spec files as pytest items, without importing them: a spec, its claims, its variants.
+
+pytest collects in every xdist worker, for `--lf`, and on each save in an editor.  So the names come
+from the syntax tree (`loader/syntax/outline.py`), which takes milliseconds and runs no user code.
+The arguments of pytest marks must therefore be literals.
+
+The item for the spec as a whole reports whatever has no item of its own: claims that are inherited
+from other files, covers, deadlock and evaluation errors.  So no violation can pass.
+
+Rejected: importing the file leaves it in `sys.modules`, with the sorts of the first parameter
+values.  Asking a child process is exact, but slow every time.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,13 @@ outcome, which takes one element that disables the step, and another that stops 
 If `toss(x)` is `oneof(range(x)) > 0`, the example can be true for the keys 3 and 0, but only if 3
 comes first.
 
+The reason for the check is that a trace records its choices as a plain list.  Compiled code has no
+order for the elements of a set, so in another engine the second choice could belong to a different
+element, and the trace would not replay.  To stay compiled, a spec can write `oneof(subsets(...))`,
+or iterate over the sort with a condition.
+
+Rejected: recording choices by element would add a second trace format for a rare case.
+
 Tests: `tests/verdicts/test_unordered_choices.py`.
 """
 

@@ -8,6 +8,23 @@ it moves to a stack of its own, and the stacks take turns.
 An event that matches without changing the state is taken at once, on the assumption that it changes
 no state.  The assumption is checked, before a rejection, in every state in which the event could
 have been taken instead.  If it is false, the search restarts without it.
+
+Such an event is a *read*.  The assumption is made for each action and logged result that has not
+yet changed a state.  So there is at most one restart for each, and it reuses the memoised
+transitions.  The final check runs each read in every state that was reached while only reads
+followed it.
+
+To see that a rejection is sound, take any trace of a prefix of the log.  By induction on its steps,
+the search visits the same state at a cut that has the same events and perhaps some more reads.  If
+the trace's next event is not one of these reads, the search takes it too.  If it is, the final
+check has run it in this state and found that it changes nothing.
+
+Rejected:
+
+- Taking every matching self-loop.  `write(3)` changes nothing while the register holds 3, but the
+  only explanation of a later read may be that it took effect after another write.
+- A static analysis or a declaration of read-only methods.  A compare-and-set that fails is a read,
+  and one that succeeds is not.  A wrong declaration would give a false rejection.
 """
 
 from __future__ import annotations

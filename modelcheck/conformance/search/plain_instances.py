@@ -286,7 +286,7 @@ class _ScriptedChooser(ActionContext):
 
 # --- Remove the entries that a plain instance gains, but that are no part of the spec's state.
 #
-# A `Counter` loses its zero counts after each step (decision 003), and a `defaultdict` does not
+# A `Counter` loses its zero counts after each step, and a `defaultdict` does not
 # keep the defaults that an observation looks up.
 
 

@@ -1,7 +1,36 @@
 """Backtracking search that splits cases on the order of racing events and on their outcomes.
 
 A run that is stuck refutes the conjunction of its decisions, so the last untried one is reversed,
-as in DPLL.  Decision 039 argues that no trace is missed.
+as in DPLL.  The rest of this header argues that no trace is missed.
+
+An *attempt* runs an event with all its patterns, arguments and choices.  Its result is a function
+of the locations that it reads.  A location is a field, a key of a set or dict, or a whole list.
+Every write also counts as a read.  `len` and iteration read the presence of every key.
+
+Take a run in which no due event has a step.  It defines *happens-before*, the transitive closure of
+three kinds of edge:
+
+- The order of the log.
+- From the last writer of a location to an event that reads it, if each older value that the event
+  could see blocks it.  A *probe* shows that: an attempt with that value restored, whose other reads
+  are of locations with a last writer that already happens before the event.
+- Between any other two events of which one writes what the other reads.  This is a *decision*.
+
+The blocked events count as readers, and the reads of a probe count as reads of its event.  If an
+event has several steps, taking the first is a decision too.
+
+Lemma: every trace that respects the decisions consists of steps of this run, and is closed under
+happens-before.  By induction, let that be true of a prefix, and let `e` come next.  The prefix has
+no successor of `e`, so no later write to anything that `e` or its probes read.  It has the
+predecessors that the log and the decisions demand.  If it lacked one that a probe added, take the
+first: `e` would read the values of that probe, and be blocked.  So `e` reads what it read in the
+run, and takes the same step.  In particular, it is none of the blocked events, and no such trace is
+complete.
+
+The stuck run thus refutes the conjunction of its decisions.  A complete trace has every event, so
+it has `a` before `b` or `b` before `a`, and it takes a given step or not.  Reversing the decisions
+one by one, last first, therefore covers all complete traces.  Passing a message is no decision,
+since the receipt is blocked without the message: two runs reject a faulty ISIS log.
 """
 
 from __future__ import annotations
@@ -144,7 +173,7 @@ class Backtracker:
 # --- Race detection by vector clocks, as in dynamic partial-order reduction.
 #
 # Flanagan and Godefroid, "Dynamic partial-order reduction for model checking software", POPL 2005.
-# A write also happens before a read if every older value blocks the reader: see decision 039.
+# A write also happens before a read if every older value blocks the reader: see the header.
 
 
 class RunEvent(NamedTuple):

@@ -1,6 +1,30 @@
 """Explain a log in place: one greedy run, and backtracking at races only if that gets stuck.
 
-A step costs what it touches, not the size of the state.  See decision 039.
+A step costs what it touches, not the size of the state.
+
+The general search stores states, which grow with the log.  To reject a log it must also visit every
+cut, and their number is exponential in the number of processes.  Here, proxies of the spec's
+containers record the keys that each step reads and writes, and the old values.  `backtracker.py`
+argues that a rejection is sound.
+
+If an attempt raises or leaves a bound, the result is inconclusive.  These cases go to the general
+search instead (`conformance/dispatch.py`):
+
+- all events are blocked, and a bounded search of the hidden actions does not help;
+- a file is truncated;
+- ten attempts for each event get no farther, or there are over 64 initial states;
+- a proxy may have differed from its container: there was a `TypeError`, or a plain set or list to
+  the left of an operator;
+- the spec is on the Python tier, or the log has calls and returns or a timeout.  Then only the
+  general search runs.
+
+Steps that commute may still race, such as an append to a queue and a removal from it.  Each such
+race doubles the work of a rejection.  Mutable records, deques and lists of mutable items are one
+location each, and are copied when they are read.
+
+Rejected: read and write sets from the IR know fields but not keys, and all steps of a protocol
+share its network.  A greedy run on a plain instance would be faster, but cannot check bounds after
+every step without knowing what the step wrote.  `journal.py` says why proxies are not subclasses.
 """
 
 from __future__ import annotations

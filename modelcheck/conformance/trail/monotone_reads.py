@@ -9,10 +9,23 @@ shared log only wait for it to be long enough:
 
 If such a step succeeds, it does the same after any further append; before an earlier append it
 does the same or is disabled.  No order of it and the appends has another effect, so one order
-suffices.  Decision 039 has the argument in full.
+suffices.
 
 The analysis lists the uses that are safe; any other mention disqualifies the field.  The rest is
 checked as the steps run: that the index is not negative, and that the list only grows.
+
+The read of a list is left out of an attempt if all of these hold:
+
+- the action uses the list only in guards `x in items`, `i < len(items)` and `i <= len(items)`, and
+  as `items[i]` after the second;
+- the action's body succeeds, and no index is negative;
+- no step of the search changes the list other than by appending.
+
+Appends read the list, so they are ordered.  In the induction of `backtracker.py`, `e` therefore
+sees a prefix or an extension of the list that it saw in the run.  Either way it has no step that it
+lacked in the run, which is all that the induction needs.  An attempt that fails keeps its read,
+since an append may enable it.  If a list is rewritten, or this search gives up, it is repeated with
+all reads.
 """
 
 from __future__ import annotations

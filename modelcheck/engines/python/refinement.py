@@ -2,6 +2,15 @@
 
 A state is mapped by running the user's mapping method on it.  Abstract states are usually few, so
 their successors are memoised.
+
+The mapping assigns every field of the abstract state, as `@init` does.  Since it is a typed method,
+mypy and pyright catch misspelt fields and wrong types, and CPython defines its meaning.  It is
+lowered as a claim whose locals are the abstract fields, so the checks of types, definite
+assignment, aliasing and symmetry all apply.  Compiled code checks each step, which slows the
+search.  This module defines the result and handles the slow path.
+
+Rejected: type checkers cannot check a dict of lambdas.  A function cannot return a spec's state,
+which is not a value.
 """
 
 from __future__ import annotations

@@ -7,6 +7,14 @@ size=3)` declare the parameters `F`, `MODE`, `K` and `P`. A computed constant su
 A literal constant in the body of a spec class is a *class parameter*.  `Retry.LIMIT` names one
 definition.  `LIMIT` also sets the overrides in subclasses, except those that are the point of the
 subclass: that of a variant, and one such as `LIMIT = Retry.LIMIT + 1`.
+
+For each model, the loader substitutes the values, keeps the source positions and executes the
+module again.  Sizes of sorts and bounds of types are evaluated at import time, so changing `N`
+later would not affect them.  The price is that a parameter must be a literal, and that the top
+level of a file must be cheap to execute (MC119).
+
+Rejected: a `Parameter(3)` object is not an `int` to type checkers, and sizes need its value at
+once.  Globals that are set before execution are overwritten by the module's own assignments.
 """
 
 from __future__ import annotations

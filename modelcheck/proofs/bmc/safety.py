@@ -2,6 +2,20 @@
 
 One solver unrolls the system a step at a time, so the first trace found is a shortest one.
 
+Protocol steps mostly commute.  With symbolic parameters and free interleaving, the solver spends
+nearly all its time on equivalent orders.  So each binding has its own transition
+(`proofs/encoding/`), and:
+
+- Peephole partial-order reduction fixes one order for independent steps.
+- Constant variables are eliminated.  They are a greatest fixpoint, computed after random walks have
+  removed most candidates.
+- A selected transition implies its updates, and a variable changes only if a transition that writes
+  it is selected.  Unit propagation sees through such implications, unlike chains of if-then-else.
+- The incremental `QF_FD` solver checks all claims together, and separates them only after a
+  satisfiable answer.
+
+Rejected: parallel steps lose the shortest counterexamples.
+
 Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs", TACAS
 1999.
 """

@@ -3,6 +3,12 @@
 A state is a *row*: an integer with one bit for each pair of a state variable and its value.  A
 *column* is the mask of one variable's bits.  A layer of the diagram tests several columns at once,
 and an edge is labelled with a row's bits in them.
+
+The order of the columns is chosen from the states.  For `specs/causal_broadcast.py`, that gives
+about 5,000 edges, against 68,000 with one variable in each layer, in declaration order.  Membership
+and non-membership have separate clauses: in a trial, z3 needed up to three times as long for one
+nested formula and its negation.  The diagram is only a formula, and the search does not use one
+(decision 043).
 """
 
 from __future__ import annotations

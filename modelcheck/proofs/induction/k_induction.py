@@ -6,6 +6,17 @@
 The inductive step may assume lemmas.  These are proved first, in one joint induction that
 repeatedly drops the candidates that fail.
 
+Induction is fast and gives the same answer on every machine, and its counterexample is one readable
+step.  Lemmas are ordinary invariants, so explicit search refutes a false one before z3 starts, and
+they document why the protocol is correct.  Those for integer bounds and for dicts that have all
+their keys are generated.  Someone has to write any others that `--find` does not infer.  Integers
+are bit-vectors when all bounds are known, which keeps nonlinear arithmetic decidable, and z3
+integers otherwise.
+
+Rejected: induction without lemmas proves almost nothing.  Spacer alone is fragile, since one more
+variable or another z3 version can turn 0.2 s into no answer.  On counter abstractions, `--find`
+therefore first tries candidates from the guards.
+
 Source: M. Sheeran, S. Singh and G. Stalmarck, "Checking safety properties using induction and a
 SAT-solver", FMCAD 2000; C. Flanagan and K. R. M. Leino, "Houdini, an annotation assistant for
 ESC/Java", FME 2001.

@@ -14,6 +14,14 @@ parts are types.  It relies on three modules, and `import_trace.py` checks what 
     dependent_names       which names may depend on which parameters
     constant_expressions  lower a constant's arithmetic to IR
     quoted_types          dependencies that are hidden in strings
+
+Metadata is recognised by its class, and not by its name.  Lowering and searching the spec at other
+sizes are only a second defence, since they miss `N >= 100`.  The price of reading the source is
+that only `len(Sort)`, `+`, `-`, `*`, `//` and `%` are understood.  `max(N, 3)` in a constant is
+refused unless a sort has every size, and so is any class that a function of `N` builds.
+
+Rejected: integers that record their operations silently lose that record in `range`, `if` and the
+sizes of sorts.  Fitting expressions to several executions is a guess.
 """
 
 from __future__ import annotations

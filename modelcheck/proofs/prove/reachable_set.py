@@ -13,6 +13,16 @@ in those that it only checks.
 This is the last resort of `inference`, and `--recheck` regenerates it.  R is written as a decision
 diagram.  For a counter that goes 0, 1, 2, 0 and the claim `n < 3`, R is {0, 1, 2} and all three
 queries are unsatisfiable.  Had the search missed 2, the step from 1 would satisfy consecution.
+
+R needs no templates, so it works for any spec that is small and has an encoding.  Lemmas are tried
+first, because they explain the protocol and may hold at other sizes.  Their budget is in processor
+time, so that a loaded machine finds the same proof.  Since a recheck searches again, a certificate
+needs no language of invariants.  In return, a change to the order of the variables or to the
+clauses invalidates the certificates of schema 5.
+
+Rejected: clauses that are learnt from counterexamples to induction.  In a trial they scaled further
+on regular models, but were slower on most small ones.  They over-approximate, so they do not notice
+a state that the search has lost.
 """
 
 from __future__ import annotations

@@ -3,6 +3,25 @@
     self.links = PerfectLinks(Process, deliver=self.delivered)
 
 This is static: an indication is bound to the method that it names, in every state.
+
+Components are flattened.  Their fields, actions and claims become those of the spec, under dotted
+names such as `links.receive`.  Their methods are lowered like helpers, and a callback becomes a
+direct call.  Afterwards only the Python engine knows about components
+(`engines/python/state_proxies.py`).  So a layered spec has exactly the states, steps and orbits of
+the flat one.  Type checkers see a missing or mistyped handler, and a variant can override a handler
+or substitute a component.
+
+Each argument is a callback, the elements of a sort, a constant or the class of a part, and cannot
+change at run time.  A type variable cannot carry a bound such as a queue's length, so a subclass
+redeclares the field to set one.
+
+Rejected:
+
+- Mixins allow one instance of each component, and their names collide.
+- Handlers that are found by name are invisible to type checkers.
+- An abstract method of the component cannot see the spec's state.
+- A protocol that the spec implements fails when two links carry different message types.
+- Components as IR values would make every later stage handle stateful objects.
 """
 
 from __future__ import annotations

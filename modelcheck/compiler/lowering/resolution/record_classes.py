@@ -18,6 +18,12 @@ outdated, so inference starts again, and likewise for `Leader`.  The field ends 
 Invariant: in the last round, a union has every class of its hierarchy that the spec constructs.
 Only those two functions keep state.  The others are queries about a class.
 
+A frozen dataclass equals only instances of its own class, so it is disjoint from every other member
+of a union.  A request and its reply with the same fields then need no tag, as `NamedTuple`s would.
+A dataclass cannot be unpacked, is ordered only with `order=True`, and hashes more slowly in the
+Python engine.  A custom base class was rejected, since type checkers would not know its
+constructor.
+
 Tests: `tests/differential/constructs/test_class_forms.py`.
 """
 

@@ -2,6 +2,15 @@
 
 The search and worker contexts are arrays of 64-bit words, indexed by `SearchField` and
 `WorkerField`.
+
+State ids have 32 or 64 bits, chosen before the search, so the kernel has two forms.  With a full
+hash table, a one-word state costs 15 or 21 bytes. 32 bits suffice if a state has at most 30 bits,
+or if the memory limit holds at most 2^31 states.  From 43 GiB up, small searches therefore also pay
+for wide ids.  The choice ignores the memory that is free at the moment, since the same command must
+compile the same code.
+
+Rejected: always 64 bits costs two fifths more memory, and always 32 stops large machines early. 40
+or 48 bits slow the hottest loops.  Restarting with wider ids loses hours of search.
 """
 
 from __future__ import annotations

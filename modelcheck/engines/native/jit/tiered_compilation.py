@@ -1,4 +1,36 @@
-"""Tiered, cached compilation of a spec: unoptimised first, optimised for long searches."""
+"""Tiered, cached compilation of a spec: unoptimised first, optimised for long searches.
+
+Most searches are shorter than their optimisation: optimised code takes about ten times as long to
+compile, and searches three to seven times as fast.  All search state is in arrays that the driver
+owns, so the code can be swapped during a search.  Cached optimised code is used from the start.
+
+- The first tier generates code at level 0, without passes, which gain nothing at that level.
+- The switch comes when one worker's processor time reaches about two thirds of the cost of
+  optimising.  Wall time would trigger it early on a busy machine.
+- The last tier inlines short actions, and runs LLVM's function simplification pipeline at level 2,
+  with `noalias` on the state pointers.  The kernel needs only light passes: inlining, SROA, dead
+  code elimination and CFG simplification.
+- Sparse collections make long code.  There the light passes take half the time and give three
+  quarters of the speed, so above `_LONG_CODE_BYTES` they form a tier in between.
+
+The kernel, the actions and the claims are separate LLVM modules, and are cached separately: many
+specs share a kernel, and most variants share their claims.  Editing an action regenerates only the
+actions, unless a claim runs them (`happened`, `possible`, a refinement).
+
+A medium-sized search loses time in unoptimised code.  Any tier can hit an LLVM bug, so the
+differential tests check that results do not depend on the switch.
+
+Rejected:
+
+- Optimising in the background: llvmlite admits one thread at a time, and the workers use all cores.
+- LLVM's module pipeline inlines every action, and takes up to twice as long without a faster
+  search.
+- Vectorisers gain nothing on short loops over sorts.
+- Passes outside LLVM's default pipeline, such as `new_gvn`, are less well tested.
+- Omitting loop unrolling costs the search more than it saves.
+- A second copy of the claims without vacuity probes lengthens compilation, and the probes cost
+  under 5%.
+"""
 
 from __future__ import annotations
 

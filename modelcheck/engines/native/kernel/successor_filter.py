@@ -15,6 +15,20 @@ looked up again when it is committed, so the stages affect only the speed.
 The last stage also tells the liveness monitor of a step into an earlier level.  For that, every
 target of a level must reach it at least once, so the driver then clears the caches for each level.
 The levels that the kernel begins itself bypass them instead.
+
+The caches pay because commuting steps produce most duplicates, and a BFS generates them close
+together.  A cache needs no analysis of the spec, and is valid with symmetry, constraints and step
+claims.  Workers do not share theirs, so each finds fewer duplicates than a single worker does.
+
+Rejected:
+
+- Move pruning skips a step that commutes with, and is ordered before, the one that discovered the
+  state.  `generated`, deadlocks and step claims need every step, so it could save only these
+  filters: under 3% on ISIS, Paxos and Raft.  It is also invalid under symmetry.
+- States in the table's slots: traces and liveness need states by id, so a one-word state would be
+  stored twice, and take more than 16 bytes.
+- More tuning: lookups are memory-bound.  Earlier prefetching, software pipelining, other cache
+  sizes and a second cache level were no faster.
 """
 
 from __future__ import annotations

@@ -17,8 +17,10 @@ an edit of `sent`.  Any later state that agrees on those two gets its successor 
 The invariant is that the stored reads determine the effects, and the outcome of the checks that
 only a miss makes.  Too many reads cost hits; too few give wrong successors, and perhaps a false
 `holds`.  So probes are widened to whole fields if an order may matter, and a run is not stored if
-it has a consequence that a hit would lack.  `docs/decisions/037-successor-cache.md` has the rules
-that the views follow.
+it has a consequence that a hit would lack.  `memo/views.py` has the rules that the views follow.
+
+The cache pays because the spec's own code takes under a tenth of a step, and thawing and freezing
+far more.  Running the loop over hits in native code was rejected, since misses dominate.
 
 `tests/differential/engines/test_python_tier_views.py` compares the cache with plain runs of
 generated specs.  A search also repeats a sample of its hits without the cache, as

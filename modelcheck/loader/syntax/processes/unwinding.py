@@ -27,6 +27,20 @@ allows. If `__exit__` is known, ignores its arguments and never suppresses an ex
                                        self.guard.__exit__(None, None, None)
 
 `contextlib.suppress` becomes an `except`, and a `@contextmanager` is inlined around the body.
+
+Exceptions are thus edges of the graph, and a `finally` is copied for each way out.  The result is
+an ordinary spec, so symmetry, proofs and export need no case for it.  A form that this pass cannot
+express is refused.  Copies can grow exponentially, so a process has a size limit.
+
+Classes are resolved before the file runs.  Each guess of an object's class is checked when the call
+runs, and an exception that the analysis misses is an evaluation error.  So neither can end as
+`holds`.  `Lock.__enter__` does not block, because `with a, b:` would then take both locks in one
+step and hide a deadlock.
+
+Rejected: a second engine that runs the generators.  CPython cannot copy a suspended one.  A
+generator that is rebuilt by replay refers to old objects unless the whole trace is replayed, which
+is hundreds of times slower than compiled code.  A resumable rewrite would be a second
+implementation of Python's control flow, and would replace no part of this pass.
 """
 
 from __future__ import annotations

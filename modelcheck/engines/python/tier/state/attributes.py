@@ -17,10 +17,36 @@ The new value of the field is a *template*, which takes what the run has not tou
 value.  For example, `self.nodes["a"].term += 1` probes the outline of `nodes`, and finds 3 at the
 place of `term`.  Its template is "`nodes` with 4 at that place", whatever else the nodes hold.  A
 lazy object that goes where no template can follow, such as another field, is frozen by the heap,
-and so is read in full.  `docs/decisions/037-successor-cache.md` lists the traps.
+and so is read in full.
 
 `AttributeRecorder` thaws and records, and every probe goes through its `_ask`.  `_TemplateBuilder`
 describes the changes.
+
+These rules avoid the known traps:
+
+- The whole object is read for `__dict__`, `copy`, `pickle` and a choice among objects.  It is also
+  read if it gains or loses an attribute, or moves to another field, a new container, a greater
+  depth or another order mask.
+- A value eight levels down is read whole, so that nesting cannot overflow the stack.
+- A class has no lazy objects if it has slots, a data descriptor, a library's base class, `__del__`,
+  the user's `__eq__` or a hash by value.
+- A spec has none if it names `__getattribute__`, `__getstate__`, `getattr_static`,
+  `runtime_checkable`, `eval`, `exec`, `gc`, `ctypes`, `weakref` or a package that is not analysed.
+  The same goes for an assignment to `__class__`, and `vars` outside a special method.  If such a
+  name is computed, only the sampled reruns of steps, and of hits of claims, can detect it.
+- If a step replaces a component, the fields that refer to components are first read whole.  So is
+  the old component, if the step has fetched it.  If that is kept as data, it is stored as its
+  attributes alone.
+- If an object outlives the recording, in an exception or across `possible`, all lazy objects are
+  filled, and their fields are read whole.
+- If a claim assigns an attribute the value that it happens to have, its fields are read whole.
+
+Reading a container of objects depends on all its keys, and any other container within an object is
+read whole.  An action stops using lazy objects when it stops using views, and a claim when it has
+fewer hits than misses.
+
+Rejected: a descriptor for each attribute stays on the user's class, and does not see `__dict__`.  A
+subclass for lazy objects would show in `type(x)` and in the `==` of dataclasses.
 
 `tests/unit/engines/python/tier/state/test_attributes.py` compares generated specs with plain runs,
 and its `test_the_generated_specs_reveal_a_dropped_read` shows that this comparison finds a lost
