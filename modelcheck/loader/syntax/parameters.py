@@ -8,6 +8,13 @@ A literal constant in the body of a spec class is a *class parameter*.  `Retry.L
 definition.  `LIMIT` also sets the overrides in subclasses, except those that are the point of the
 subclass: that of a variant, and one such as `LIMIT = Retry.LIMIT + 1`.
 
+If the module has a `LIMIT` too, that one keeps the short name. After
+`from switches import Process`, the parameter `Process` is the size of that sort, or the `N` in its
+`size=N`.
+
+A constant without `Final` that no function reads, such as one used only in a default or a bound, is
+listed under `parameters` in a JSON report only if it is set.
+
 For each model, the loader substitutes the values, keeps the source positions and executes the
 module again.  Sizes of sorts and bounds of types are evaluated at import time, so changing `N`
 later would not affect them.  The price is that a parameter must be a literal, and that the top

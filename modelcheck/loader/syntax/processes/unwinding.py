@@ -28,6 +28,17 @@ allows. If `__exit__` is known, ignores its arguments and never suppresses an ex
 
 `contextlib.suppress` becomes an `except`, and a `@contextmanager` is inlined around the body.
 
+The result differs from CPython in these ways:
+
+- An exception that no handler could catch is an evaluation error where it is raised, before any
+  cleanup. A handler whose only way out is a bare `raise` counts as cleanup. A `finally` that may
+  jump, or raise a caught class, counts as a handler.
+- Around a `yield`, a `TypeError` from an operand of the wrong type is an evaluation error unless a
+  handler names that class. So is any exception in the guard of a `case`.
+- If a handler may raise its exception again, one whose class derives from two handled classes can
+  be an evaluation error, unless an `except` names it. `io.UnsupportedOperation` is an example.
+- There are no tracebacks: `__exit__` gets a placeholder, which is not `None`.
+
 Exceptions are thus edges of the graph, and a `finally` is copied for each way out.  The result is
 an ordinary spec, so symmetry, proofs and export need no case for it.  A form that this pass cannot
 express is refused.  Copies can grow exponentially, so a process has a size limit.
