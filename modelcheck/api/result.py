@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 _V = TypeVar("_V")
 
 Verdict: TypeAlias = Literal["holds", "holds within", "violated", "inconclusive"]
-Form: TypeAlias = Literal["text", "json", "html", "itf", "mermaid", "dot"]
+Form: TypeAlias = Literal[
+    "text", "json", "html", "itf", "mermaid", "dot", "junit", "sarif", "github", "markdown"
+]
 
 Value: TypeAlias = (
     "None | bool | int | str | tuple[Value, ...] | frozenset[Value] | Map[Value, Value] | Record"

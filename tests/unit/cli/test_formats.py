@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from inspect import Parameter, signature
 from pkgutil import resolve_name
+from typing import get_args
 
 from modelcheck import formats
-from modelcheck.formats import FORMATS, Renderers
+from modelcheck.api.result import Form
+from modelcheck.formats import FORMATS, OUTCOME, Renderers
 
 TABLES = [value for value in vars(formats).values() if isinstance(value, Renderers)]
 
@@ -31,3 +33,7 @@ def test_every_renderer_exists_and_needs_only_the_arguments_that_it_is_offered()
 
 def test_every_format_can_report_that_there_is_no_verdict() -> None:
     assert {form for table in TABLES for form in table.results} == set(FORMATS)
+
+
+def test_every_format_of_a_check_has_a_fallback_and_is_in_the_type_of_the_api() -> None:
+    assert {*OUTCOME.choices} == {*OUTCOME.plain} == {*get_args(Form)}
