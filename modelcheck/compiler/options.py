@@ -1,4 +1,11 @@
-"""The options of the compiler: all that decides a spec's IR or description, apart from its file."""
+"""The options of the compiler: all that decides a spec's IR or description, apart from its file.
+
+Lowering reads them as `context.options`, and reloads keep them.  An abstract spec from another file
+gets an option only if `for_abstract_spec` passes it on.  For a new retry, set its field in the last
+step of `retries.next_options`, and reset it in `for_first_attempt`.
+
+Tests: `tests/unit/compiler/test_attempts.py`.
+"""
 
 from __future__ import annotations
 

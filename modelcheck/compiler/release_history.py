@@ -43,6 +43,10 @@ When you change the IR of a spec that compiles already, add a member to `Imitati
 lowering under `if Imitation.X in context.options.imitations`, and add each combination that a
 release has had to `_STORED_IMITATIONS`.  Then list it above.  The specs that a spec refines get its
 imitations too, so one must change only the code that the release lowered differently.
+
+If the old IR has the same states, add the member to `EQUIVALENT_IMITATIONS` too, so that its stores
+resume.  Test it with a store or certificate that the release has written, as
+`tests/golden/test_released_guards.py` does.
 """
 
 from __future__ import annotations

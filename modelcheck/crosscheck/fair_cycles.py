@@ -3,6 +3,8 @@
 "Efficient model checking in fragments of the propositional mu-calculus", LICS 1986.  There is no
 automaton, no search for components and no symmetry, so nothing is shared with `liveness/`.
 Conditions and `@fair` methods run on live instances, one for each state.
+
+Source: Emerson and Lei, LICS 1986.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@
 Two elements of a symmetric sort are interchangeable if swapping them changes no constant that the
 spec reads.  The group consists of the permutations that keep each element within its class.  Each
 is a product of such swaps, so it preserves the constants too.
+
+Algorithm: symmetry reduction by scalarsets, which are the sorts of `lang/sorts.py`.
+
+Source: Ip and Dill, 1996.
 """
 
 from __future__ import annotations

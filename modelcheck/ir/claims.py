@@ -3,6 +3,26 @@
 Code elsewhere asks a row for a property, and names a kind only for what is peculiar to that kind.
 `lang/` and `crosscheck/` cannot see this table: the first has only the decorators' names, and the
 second is an independent oracle.
+
+To add a kind that must be true in every state, add a row to `ClaimKind`: its keyword, what it is
+evaluated on, `Purpose.ASSERT`, its heading in `mc doc` and the exit code of a violation.
+
+If the claim is not simply what its method returns, add a property to the table, and apply it
+wherever the method is translated, called or quoted.  A `@never`, whose method must return false,
+would need:
+
+- `compiler/lowering/declarations/decorated_methods.py`, to lower it to the condition that must be
+  true.  The native engine, `mc bmc`, `mc prove` and `mc export` need no more.
+- `engines/python/claims.py` and `engines/python/tier/claims.py`, to evaluate it in CPython.
+- `crosscheck/instance.py`, which takes a role that it does not know for an invariant.
+- `report/explanations/violations.py`, to word the explanation of a violation.
+
+For a kind that must be true on every step, `crosscheck/lockstep.py` must also skip it in initial
+states.  Any other kind needs a checker of its own, as `@recoverable` has in `liveness/recovery.py`.
+List it in `_HAVE_OWN_CODE` once every command checks or refuses it.  Until then, a spec that uses
+it ends in an internal error, as it does with a role that has no row.
+
+Tests: `tests/unit/ir/test_claims.py`.
 """
 
 from __future__ import annotations

@@ -10,6 +10,8 @@ The report names the part of the condition that stays false. If there is none, o
 `_FUTURE_STATES` follow, it says that the reason may differ later. For a spec that is not compiled,
 it lists the fields that can still change. It also says if no state satisfies the condition. The
 note that a state can recover only by a fault fails nothing, and manifests do not list it.
+
+Algorithm: the CTL formula AG EF, on the quotient by a stabiliser subgroup.
 """
 
 from __future__ import annotations

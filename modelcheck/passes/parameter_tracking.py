@@ -6,6 +6,8 @@
 The variable is shifted with the state.  The claim cannot distinguish two congruent values that are
 more than a margin below, or above, every stored value.  So a value far below is clamped, and one
 far above stands for all greater ones until the state comes near it and a step fixes it.
+
+Source: Abadi and Lamport, "The existence of refinement mappings", 1991.
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
     always(implies(a, implies(b, c)))   ->   eventually(a),  eventually(all_of(a, b))
 
-This is antecedent failure: D. Beatty and R. Bryant, DAC 1994.
+Algorithm: vacuity detection by antecedent failure.
+
+Source: D. Beatty and R. Bryant, DAC 1994.
 """
 
 from __future__ import annotations

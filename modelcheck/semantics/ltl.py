@@ -1,6 +1,10 @@
 """Propositional LTL: formulas, their meaning on lassos and bad prefixes, and grounding.
 
 `truth_by_position` defines them.  `leads_to(f, g)` is `Always(Implies(f, Eventually(g)))`.
+
+Algorithm: informative bad prefixes.
+
+Source: Kupferman and Vardi, CAV 1999.
 """
 
 from __future__ import annotations

@@ -43,4 +43,7 @@ overflow, and the spec may miss an error that TLC meets in a value or branch tha
 
 A recursive action becomes a `while` loop.  A Boolean that shares a place with integers becomes a
 member of the enum `Truth`, since `True == 1` in Python.
+
+The result is an ordinary spec, so no engine or verdict knows about TLA+.  The translation imports
+neither the IR nor the compiler.
 """

@@ -17,6 +17,8 @@ themselves, on lines that use no value of unknown type.  Recovery need not be co
 the items of a `with`, the guards of a `match` and the blocks of a `try`, whose limits the user sees
 after fixing the first one.
 
+Algorithm: poisoning, so that independent limits are reported together.
+
 Tests: `tests/unit/compiler/test_attempts.py`, `tests/differential/constructs/test_small_forms.py`.
 """
 

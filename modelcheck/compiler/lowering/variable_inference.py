@@ -4,6 +4,8 @@
     found.append(m)             it is `list[Message]`, so the spec is lowered again
 
 A round declares each local with the type that the earlier rounds found, as an annotation would.
+
+Algorithm: type inference by fixpoint iteration, and live range splitting.
 """
 
 from __future__ import annotations

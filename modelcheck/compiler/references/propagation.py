@@ -18,6 +18,8 @@ which a copy could still be told from the original.
 Temporaries are numbered in the order of their creation, including those of discarded rewrites.
 Changing that order changes the IR, by whose digest stored results are found.
 
+Algorithm: copy propagation and tail duplication.
+
 Tests: `tests/differential/constructs/test_references.py`, where
 `test_generated_actions_follow_cpython_or_are_not_compiled` compares the results with CPython's.
 """

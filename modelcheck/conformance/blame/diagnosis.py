@@ -1,4 +1,9 @@
-"""Diagnose the events that are due after the farthest trace, and choose the one to blame."""
+"""Diagnose the events that are due after the farthest trace, and choose the one to blame.
+
+Algorithm: blame by trial repair.
+
+Source: compare Burke and Fisher, TOPLAS 1987.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 No interleaving is searched for.  FIFO and causal order use vector clocks, and the total orders a
 topological sort.  The cost is at most proportional to events times processes.
+
+Algorithm: vector clocks, and a topological sort of the delivery orders.
 """
 
 from __future__ import annotations

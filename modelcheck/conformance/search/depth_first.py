@@ -25,6 +25,11 @@ Rejected:
   only explanation of a later read may be that it took effect after another write.
 - A static analysis or a declaration of read-only methods.  A compare-and-set that fails is a read,
   and one that succeeds is not.  A wrong declaration would give a false rejection.
+
+Algorithm: trace validation, with the order of writes guessed from results.
+
+Source: Wing and Gong, 1993; Lowe, "Testing for linearizability", 2017.  For the guess, compare
+Kingsbury and Alvaro, "Elle", VLDB 2020.
 """
 
 from __future__ import annotations

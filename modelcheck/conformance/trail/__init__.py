@@ -1,1 +1,6 @@
-"""Trace validation of long logs on one mutable state, with an undo trail."""
+"""Trace validation of long logs on one mutable state, with an undo trail.
+
+Algorithm: race detection by vector clocks.
+
+Source: Flanagan and Godefroid, POPL 2005.
+"""

@@ -3,6 +3,12 @@
 No single strategy finds every deep bug, so the jobs take the strategies in turn.  A job depends
 only on the hunt's seed and on its own number, and shares nothing with the others.  The lowest job
 that finds a violation wins, so the result depends neither on the workers nor on the clock.
+
+Algorithm: swarm testing, priority-based scheduling, partial order sampling, swarm verification and
+Go-Explore.
+
+Source: Groce et al., ISSTA 2012; Burckhardt et al., ASPLOS 2010; Yuan, Yang and Gu, CAV 2018;
+Holzmann, Joshi and Groce, IEEE TSE, 2011; Ecoffet et al., Nature, 2021.
 """
 
 from __future__ import annotations

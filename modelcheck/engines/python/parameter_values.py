@@ -1,4 +1,7 @@
-"""The values of an action's parameters, and their binding when some arguments are known."""
+"""The values of an action's parameters, and their binding when some arguments are known.
+
+Algorithm: a nested-loop join over the leading guards.
+"""
 
 from __future__ import annotations
 

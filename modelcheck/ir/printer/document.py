@@ -2,6 +2,8 @@
 
 See Wadler, "A prettier printer" (2003): a group is laid out flat if it fits, and otherwise all its
 direct line breaks are taken.
+
+Source: Wadler, 2003.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A state is a set of obligations: formulas that must hold from the next position on. Each
 `Eventually` subformula has an acceptance set, made of the transitions that do not postpone it. A
 word is accepted if some run visits every acceptance set infinitely often.
+
+Source: compare Gerth, Peled, Vardi and Wolper, "Simple on-the-fly automatic verification of linear
+temporal logic", 1995.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Büchi emptiness check under fairness: find a lasso that violates an LTL formula."""
+"""Büchi emptiness check under fairness: find a lasso that violates an LTL formula.
+
+Algorithm: Streett emptiness by recursive SCC decomposition.
+"""
 
 from __future__ import annotations
 

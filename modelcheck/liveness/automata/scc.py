@@ -1,4 +1,7 @@
-"""Tarjan's strongly connected components algorithm, without recursion."""
+"""Tarjan's strongly connected components algorithm, without recursion.
+
+Source: Tarjan, "Depth-first search and linear graph algorithms", SIAM J. Comput., 1972.
+"""
 
 from __future__ import annotations
 

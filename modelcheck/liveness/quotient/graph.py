@@ -12,6 +12,10 @@ A claim about `p0` is not symmetric in `p0`. It is checked on `Quotient.fixing([
 by the *stabiliser* of `p0`: the permutations that leave it in place. In the example, that has both
 states as nodes. `finder` asks for one such `QuotientGraph` for each set of fixed elements, and each
 is built only as far as it is read. The second half of this file chooses the representatives.
+
+Source: Emerson and Sistla, "Utilizing symmetry when model-checking under fairness assumptions",
+TOPLAS 1997; Gyuris and Sistla, "On-the-fly model checking under fairness that exploits symmetry",
+FMSD 1999.
 """
 
 from __future__ import annotations

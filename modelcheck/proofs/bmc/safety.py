@@ -16,6 +16,8 @@ nearly all its time on equivalent orders.  So each binding has its own transitio
 
 Rejected: parallel steps lose the shortest counterexamples.
 
+Algorithm: peephole partial-order reduction (Wang, Yang, Kahlon and Gupta, TACAS 2008).
+
 Source: A. Biere, A. Cimatti, E. Clarke and Y. Zhu, "Symbolic model checking without BDDs", TACAS
 1999.
 """

@@ -3,6 +3,10 @@
 Variables that these auxiliary invariants determine are substituted, division is eliminated,
 transitions with the same update are merged, and guards are simplified in context.  For example,
 given `F >= 0`, `x > 2 * T or not x > 2 * T and x + F > 2 * T` becomes `x + F > 2 * T`.
+
+Algorithm: the place invariants of a Petri net.
+
+Source: Murata, Proc.  IEEE, 1989.
 """
 
 from __future__ import annotations

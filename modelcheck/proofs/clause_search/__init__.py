@@ -24,4 +24,10 @@ into the spec and proved like any claim, so a mistake here cannot make a false c
     printing      cubes as `@invariant(lemma=True)` methods
     python_syntax Boolean expressions in Python, and their layout
     search        the entry point, which puts these together
+
+To infer a new kind of lemma, extend this search.  Do not add a template to `proofs/prove/find/`,
+since templates do not carry over from one style of spec to the next.  A new test of the state is a
+fact in `vocabulary.py`, with its formula and its source.  A new form of conclusion goes in
+`witnesses.py`.  Add a spec that needs it to the tests.  Then run `benchmarks/inference.py` and the
+textbook specs with several seeds, because a wider vocabulary can drown the search.
 """

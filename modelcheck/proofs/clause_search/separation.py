@@ -6,6 +6,10 @@ but a few hundred nearly always suffice: guess from a small table, test the gues
 and add a profile that refutes it to the table.  The table serves all later states too.
 
 A cube that passes is then *generalised*, as far as the samples allow.
+
+Algorithm: separation by hitting sets.
+
+Source: Koenig et al., PLDI 2020.
 """
 
 from __future__ import annotations

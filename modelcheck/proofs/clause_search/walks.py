@@ -2,9 +2,13 @@
 
 Uniform walks seldom reach a state such as "a quorum for each of two values".  Two things help:
 
-- Swarm testing (Groce et al., 2012).  Each walk neglects some actions and arguments throughout.
+- Swarm testing.  Each walk neglects some actions and arguments throughout.
 - Splitting.  A walk that has just set a bit that is seldom set is copied over others.  Only walks
   of the upper half are overwritten, so in the lower half each state follows from the one before.
+
+Algorithm: bit-parallel random walks, with swarm testing and splitting.
+
+Source: Groce et al., ISSTA 2012.
 """
 
 from __future__ import annotations

@@ -23,6 +23,8 @@ then with `has_sender`.  The result is the union of the cores of all cases.
 
 The limits and seeds below are heuristic.  A change cannot prove anything false, but it can lose a
 proof of the library.  Tests: `tests/unit/proofs/test_hypothesis_selection.py`.
+
+Algorithm: model-based quantifier instantiation, with premise selection.
 """
 
 from __future__ import annotations

@@ -19,6 +19,8 @@ still reachable, and an invariant of the result is one of the original.  But
 - nothing shows that a loop ends.
 
 The price is that a claim must also be true between iterations, unless `running_loops` exempts it.
+
+Source: Floyd, 1967.
 """
 
 from __future__ import annotations

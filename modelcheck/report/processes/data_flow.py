@@ -1,7 +1,11 @@
 """Relate the values that steps read to the steps that write them, and find the races.
 
-A read is relevant if it is in the dynamic backward slice of the claim (Korel and Laski, "Dynamic
-program slicing", 1988), with whole steps as statements.
+A read is relevant if it is in the dynamic backward slice of the claim, with whole steps as
+statements.
+
+Algorithm: dynamic slicing.
+
+Source: Korel and Laski, "Dynamic program slicing", 1988.
 """
 
 from __future__ import annotations

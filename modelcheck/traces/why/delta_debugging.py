@@ -5,6 +5,8 @@ without any one of them, the oracle rejects the trace.
 
 The replays of different candidates usually reach the same state at the same step, and agree from
 there on.  Memoising on that pair makes a pass over the trace linear rather than quadratic.
+
+Source: Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", IEEE TSE, 2002.
 """
 
 from __future__ import annotations

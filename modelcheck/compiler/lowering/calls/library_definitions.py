@@ -2,6 +2,8 @@
 
 They make the comparisons that CPython makes, so they agree with it even on a list that is not a
 heap or not sorted.  A function that changes a list in CPython returns the new list here.
+
+Algorithm: the binary heap and the binary search of CPython.
 """
 
 from __future__ import annotations

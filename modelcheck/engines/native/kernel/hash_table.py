@@ -6,6 +6,8 @@ comparing the full state.
 
 Entries are never removed, and a bucket's count is incremented last. So readers may run concurrently
 with one writer, and find every state that was inserted before their lookup began.
+
+Algorithm: an open-addressing visited set with tagged buckets.
 """
 
 from __future__ import annotations

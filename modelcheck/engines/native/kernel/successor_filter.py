@@ -29,6 +29,8 @@ Rejected:
   stored twice, and take more than 16 bytes.
 - More tuning: lookups are memory-bound.  Earlier prefetching, software pipelining, other cache
   sizes and a second cache level were no faster.
+
+Algorithm: duplicate filtering by a direct-mapped cache, with batched prefetching.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The in-memory state store: an array of states, their BFS tree, and a hash table over them."""
+"""The in-memory state store: an array of states, their BFS tree, and a hash table over them.
+
+Algorithm: a BFS tree in unary code, with a sampled select index.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,11 @@
 """The `StateStore` interface, the per-worker buffers that it takes, and arrays of words.
 
 Only the drivers of compiled code may rely on how an implementation lays out its states.
+
+A `StateStore` is the visited set and the search tree.  `array_store.py` implements it in memory,
+and only this package may import that.  Compiled code accesses its arrays directly, so a store with
+another layout also needs its own kernel code.  Traces and results use only the base class
+`StoredStates`, which `engines/sharded/stored_levels.py` implements too.
 """
 
 from __future__ import annotations

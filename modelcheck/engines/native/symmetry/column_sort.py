@@ -1,4 +1,9 @@
-"""Canonicalise by sorting one column per element, with Batcher's network or insertion sort."""
+"""Canonicalise by sorting one column per element, with Batcher's network or insertion sort.
+
+Algorithm: an odd-even merge sorting network.
+
+Source: Batcher, AFIPS 1968.
+"""
 
 from __future__ import annotations
 

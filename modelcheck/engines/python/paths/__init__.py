@@ -9,4 +9,6 @@ invents none.  So a search of this model is never exhaustive: see `runner/driver
     runs        one instance that follows a path
     keys        the key of a live object graph, including suspended frames
     display     the fields of a live instance as the values of a trace
+
+`TransitionSystem` refuses such a program, so no analysis can use it by accident.
 """

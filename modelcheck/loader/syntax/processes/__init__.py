@@ -44,4 +44,11 @@ Saved traces and stores contain the generated names. Many are numbered in the or
 creation, so reordering calls of `fresh`, `declare` or `temporary` can invalidate those files.
 
 The examples in this package are real output, with parts left out.
+
+One frame for each location keeps proofs short: a counter with a dict for each local would need
+lemmas to exclude a `KeyError`.  A generated node has an empty span on the user's line, and reports
+never quote it.  One that is inlined from another file also has an `origin` there.
+`lang/processes.py` has the decorator, its typed handles, and the layout that maps generated names
+back to the source.  `compiler/processes.py` and `ir/processes.py` describe the labels and lines of
+each process for reports.
 """

@@ -38,6 +38,8 @@ This decides how many states a spec has. Besides the fields, a state holds for e
   an exception whose name after `as` is read.
 - The position of each enclosing `for`, if a path reaches its next iteration. The loop variable is
   an ordinary local.
+
+Algorithm: live variable analysis, to turn a generator into a state machine.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ into a helper, so this also cuts off an unrolled recursion:
 
 For a list of at most two items, `len(items)` is at most 2, 1 and 0 in the successive copies.  The
 third is `return 0`, and the deeper levels of the IR are never emitted.
+
+Algorithm: dead branch elimination while helpers are inlined.
 """
 
 from __future__ import annotations

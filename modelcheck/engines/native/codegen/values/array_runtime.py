@@ -5,6 +5,8 @@ entries' `stride` in words and the address of their comparison function (see `ca
 
 Arrays are allocated in an arena on the stack of the function that needs them, and are immutable
 once built, so values share them freely. A routine that allocates returns 0 if the arena is full.
+
+Algorithm: arena allocation and a galloping merge.
 """
 
 from __future__ import annotations
