@@ -40,7 +40,6 @@ GUIDES = (
     "how-to/proofs.md",
     "reference/proofs.md",
     "explanation/soundness.md",
-    "reference/layers.md",
     "reference/guarantees.md",
 )
 PAGES = [
