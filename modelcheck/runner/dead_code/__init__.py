@@ -1,1 +1,4 @@
-"""Find the statements that a finished search never ran; `finder.py` is the entry point."""
+"""Find the statements that a finished search never ran.
+
+`finder.py` is the entry point.
+"""
