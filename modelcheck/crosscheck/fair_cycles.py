@@ -6,6 +6,8 @@ Conditions and `@fair` methods run on live instances, one for each state.
 
 This runs after a tour of the whole graph.  It takes the fairness from the decorators, and also
 decides `@recoverable` claims.
+
+Source: Emerson and Lei, LICS 1986.
 """
 
 from __future__ import annotations

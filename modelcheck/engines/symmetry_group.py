@@ -31,6 +31,10 @@ and the least number of remaining faults is the same throughout an orbit.  All f
 uses the real steps (`tests/properties/test_best_traces.py`).
 
 Equivariance concerns values.  `passes/fallible_searches.py` extends it to errors.
+
+Algorithm: symmetry reduction by scalarsets, which are the sorts of `lang/sorts.py`.
+
+Source: Ip and Dill, 1996.
 """
 
 from __future__ import annotations

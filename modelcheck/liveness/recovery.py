@@ -16,6 +16,8 @@ all steps and falsify the condition, so each is a counterexample in the full gra
 partial graph, a shorter one may be undecided.  CPython replays the first, and searches beyond it.
 The claim holds only if the graph is complete and no state is missed.  The search ignores faults at
 first, which finds the states that need one.
+
+Algorithm: the CTL formula AG EF, on the quotient by a stabiliser subgroup.
 """
 
 from __future__ import annotations

@@ -10,6 +10,8 @@ A field that still has its array is therefore unchanged.  Arrays are freed only 
 after an expression that yields a number or a truth value and assigns no field.  So a record in an
 array is read one attribute at a time, where it is used, and a search for the same key in the same
 array is not repeated (`tests/differential/engines/test_generated_nodes.py`).
+
+Algorithm: arena allocation and a galloping merge.
 """
 
 from __future__ import annotations
