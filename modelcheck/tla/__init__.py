@@ -19,4 +19,14 @@ condition raises for one after the first match.
 TLC evaluates lazily.  To make it evaluate a value once, even if that is never read, loops and long
 chains of writes bind values from singleton sets.  For the same reason, some computed functions are
 written as `TLCEval(f)` or `f @@ <<>>`, and sequences are joined to `<<>>`.
+
+A TLA+ action is a guard with simultaneous updates, so the export starts from the normal form.  To
+stay readable, it keeps each helper call whose fields have not yet been written in the step
+(`passes/normalisation/substitution.py`).  `expressions/` handles the differences between the
+languages; loops, for example, become recursive operators.  Comments inside bodies are lost, and a
+value that is used twice gets a name such as `network_2`.  `tests/campaigns/compare_with_tlc.py`
+checks that TLC finds the same states and verdicts for the library.
+
+Rejected: translating statements needs an `UNCHANGED` for each branch, and a chain of names for each
+repeated assignment.  The fully inlined normal form is correct but unreadable.
 """
