@@ -49,7 +49,13 @@ OVERTIME_S: Final = 30.0
 """How long after the time limit or Ctrl-C a violation may still be replayed."""
 
 ADVICE_ALLOWANCE: Final = 20_000_000
-"""The compiled steps that advice may take after any search: about a second."""
+"""The compiled steps that advice may take after any search: about a second.
+
+Advice gets a quarter of the search's steps on top. Steps are counted, not timed, so the report is
+the same on every machine. In CPython the allowance is 100,000 steps. If the fields share objects,
+that is divided by the number of objects in a state. The cross-check, covers, actions that are never
+taken and histories without events are not advice, and have no budget.
+"""
 _ADVICE_SHARE: Final = 0.25
 PYTHON_STEP_COST: Final = 200
 """A step in CPython counts as this many compiled ones."""

@@ -45,14 +45,31 @@ def check(
     seed: int = 0,
     restart: bool = False,
 ) -> CheckResult:
-    """Model-check a spec exhaustively, in a child process.
+    """Check one spec exhaustively, in a child process, and return a `CheckResult`.
 
-    `spec` is a class, `"path.py"` or `"path.py::Class"`; a class is read from its file as that is
-    now.  `claims` selects claims and covers (all if empty).  `variant` names a variant, or `"all"`,
-    to check against its declared violations as well.  `time` is in seconds and `memory` in bytes.
-    With `store`, Ctrl-C commits a checkpoint before it raises, and the same call resumes from it.
-    `hunt=True` is `--hunt`, whose result is violated or inconclusive, and `False` is `--no-hunt`.
-    The other arguments match the options of `mc check`, but `restart` is off by default.
+    `spec` is a class, `"path.py"` or `"path.py::Class"`. The other arguments match the options of
+    `mc check` with the same name, except for these:
+
+    | argument | option of `mc check` |
+    |---|---|
+    | `parameters={"Order": 3}` | `-p Order=3` |
+    | `claims=["total_order"]` | `--property total_order` |
+    | `symmetry=False` | `--symmetry off` |
+    | `hunt=True`, `hunt=False` | `--hunt`, `--no-hunt` |
+    | `restart=True` | `--restart`, which is the default only on the command line |
+
+    `time` is in seconds, and `memory` is in bytes. `variant` names a variant, or `"all"`, to check
+    against its declared violations as well.
+
+    A class is read from its file as that is now, and the whole file is executed again. A script
+    that checks its own spec must therefore call `check` under `if __name__ == "__main__":`. A class
+    may also come from a notebook, or from the REPL of Python 3.13 or newer. If something that it
+    uses has since been redefined, `check` says which cell to rerun. A class that is defined in a
+    function cannot be checked.
+
+    Any threads may call `check` at once, and the spec cannot affect the caller. What the spec
+    prints goes to standard error. Ctrl-C stops the check, and the child exits when the caller does.
+    With `store`, Ctrl-C commits a checkpoint first, and the same call resumes from it.
 
     Raises: `CheckError` if there is no result, as for an invalid spec or an unknown name;
     `ValueError` for an invalid argument, or a class whose source is unavailable.

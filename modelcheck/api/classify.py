@@ -49,10 +49,21 @@ def classify(
     time: float | None = None,
     memory: int | None = None,
 ) -> ClassifyResult:
-    """Decide which guarantees of broadcast or consensus a logged run had, in a child process.
+    r"""Decide which guarantees of broadcast or consensus a logged run had, in a child process.
 
-    `logs` is a file or a folder, or several.  `skew` and `time` are in seconds, and `memory` in
-    bytes.  The other arguments match the options of `mc classify`.
+    ```pycon
+    >>> from modelcheck import classify
+    >>> with TemporaryDirectory() as logs:
+    ...     _ = Path(logs, "ann.jsonl").write_text('{"event": "deliver", "message": "x"}\n' * 2)
+    ...     result = classify(logs, promises=["no_duplication"], strict=True)
+    >>> result.exit_code, result.histories[0].because["no_duplication"]
+    (12, 'ann delivered "x" twice')
+    ```
+
+    It needs no spec. `broadcast` and `deliver` are each a pattern or a list of patterns. `groups`
+    and `subscriptions` map names to lists, as in `groups={"mail": ["worker-*"]}`. `logs`,
+    `mapping`, `skew`, `time` and `memory` are as for `conform`. The other arguments match the
+    options of `mc classify`.
 
     Raises: `CheckError` if there is no result, as for an unreadable log or a misspelt promise;
     `ValueError` for an invalid argument.

@@ -19,25 +19,28 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class HistoryResult:
-    """The verdicts on the broadcast, multicast or consensus events of a log.
-
-    For each guarantee that is violated or outstanding, `because` says why, and `lines` has the
-    paths and numbers of the lines that show it.
-    """
+    """The verdicts on the broadcast, multicast or consensus events of a log."""
 
     kind: str
+    """The kind of history."""
     name: str
+    """The textbook name of what it guarantees."""
     verdicts: Map[str, Verdict]
+    """The verdict on each guarantee."""
     because: Map[str, str]
+    """For each guarantee that is violated or outstanding, the reason."""
     lines: Map[str, tuple[tuple[str, int], ...]]
+    """For each such guarantee, the lines that show it, as pairs of a path and a number."""
 
 
 @dataclass(frozen=True)
 class ClassifyResult:
-    """The result of `classify()`; true exactly when `mc classify` would exit with 0."""
+    """The result of `classify`, which is true exactly when `mc classify` would exit with 0."""
 
     exit_code: int
+    """The exit code of `mc classify`."""
     histories: tuple[HistoryResult, ...]
+    """A `HistoryResult` for each history in the log."""
     _result: LogClassification = field(compare=False, repr=False)
 
     def __bool__(self) -> bool:

@@ -42,11 +42,24 @@ def conform(
     time: float | None = None,
     memory: int | None = None,
 ) -> ConformResult:
-    """Check whether some behaviour of a spec explains the logs of a system, in a child process.
+    r"""Check whether some behaviour of a spec explains the logs of a system, in a child process.
 
-    `spec` is a class, `"path.py"` or `"path.py::Class"`.  `logs` is a file or a folder, or several.
-    `mapping` is the path of a mapping file.  `skew` and `time` are in seconds, and `memory` is in
-    bytes.  The other arguments match the options of `mc conform`.
+    ```pycon
+    >>> from pathlib import Path
+    >>> from tempfile import TemporaryDirectory
+    >>> from modelcheck import conform
+    >>> with TemporaryDirectory() as logs:
+    ...     _ = Path(logs, "shop.jsonl").write_text(
+    ...         '{"event": "save", "o": "a7"}\n{"event": "forward", "o": "b2"}\n'
+    ...     )
+    ...     result = conform("specs/outbox.py", logs)
+    >>> result.verdict, result.logs[0].line, result.logs[0].explained
+    ('differs', 2, 1)
+    ```
+
+    `spec` and `parameters` are as for `check`. `logs` is a file or a folder, or several. `mapping`
+    is the path for `--map`, and `properties` lists the names for `--property`. `skew` and `time`
+    are in seconds, and `memory` is in bytes. The other arguments match the options of `mc conform`.
 
     Raises: `CheckError` if there is no result, as for an unreadable log or a faulty mapping;
     `ValueError` for an invalid argument, or a class whose source is unavailable.

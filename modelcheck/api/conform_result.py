@@ -19,11 +19,10 @@ Form: TypeAlias = Literal["text", "json", "html", "junit", "sarif", "github", "m
 
 @dataclass(frozen=True)
 class LogResult:
-    """The result for one log; the attributes are those of its JSON report.
+    """The result for one log.
 
-    `path`, `line` and `because` describe the first event that nothing explains, and `allowed` what
-    the spec permits instead.  If the verdict is inconclusive, that event is only a suspect.
-    `violated` names the claims that no explaining trace keeps, each by itself or else together.
+    `log`, `verdict`, `reason`, `detail`, `exit_code`, `events`, `explained`, `sizes`, `inferred`,
+    `skipped`, `ignored`, `unchecked`, `hidden` and `unseen` are as in its JSON report.
     """
 
     log: str
@@ -34,10 +33,18 @@ class LogResult:
     events: int
     explained: int
     path: str | None
+    """The file of the first event that nothing explains.
+
+    If the verdict is inconclusive, that event is only a suspect.
+    """
     line: int | None
+    """The line of that event."""
     because: str | None
+    """Why no step explains it."""
     allowed: tuple[str, ...]
+    """What the spec permits instead."""
     violated: tuple[str, ...]
+    """With `claims=True`, the claims that no explaining trace keeps, alone or else together."""
     sizes: Map[str, int]
     skipped: Map[str, int]
     ignored: Map[str, int]
@@ -49,15 +56,15 @@ class LogResult:
 
 @dataclass(frozen=True)
 class ConformResult:
-    """The result of `conform()`; true exactly when `mc conform` would exit with 0.
-
-    `logs` has a result for each independent log, and `verdict` is the worst of theirs.
-    """
+    """The result of `conform`, which is true exactly when `mc conform` would exit with 0."""
 
     spec: str
     verdict: Verdict
+    """`"conforms"`, `"differs"`, `"violated"`, `"empty"` or `"inconclusive"`, for the worst log."""
     exit_code: int
+    """The exit code of `mc conform`."""
     logs: tuple[LogResult, ...]
+    """A `LogResult` for each independent log."""
     seconds: float = field(compare=False)
     _results: tuple[Conformance, ...] = field(compare=False, repr=False)
 

@@ -29,7 +29,17 @@ class Finding:
 class CheckError(Exception):
     """A check has no result: the spec, a parameter or a name is invalid, or the process died.
 
-    `str(error)` is what `mc check` would print, including source lines.
+    `str(error)` is what `mc check` would print, including source lines. `findings` has every
+    diagnostic as a `Finding`, with the same six attributes as the exception.
+
+    ```pycon
+    >>> from modelcheck import CheckError
+    >>> try:
+    ...     check("specs/outbox.py", parameters={"Ordr": 3})
+    ... except CheckError as error:
+    ...     print(error.code, error.help)
+    MC111 did you mean `Order`?
+    ```
     """
 
     def __init__(self, text: str, findings: tuple[Finding, ...], exit_code: int) -> None:

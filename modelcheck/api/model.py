@@ -34,11 +34,34 @@ def load(
     parameters: Mapping[str, object] | None = None,
     model: str | None = None,
 ) -> Model:
-    """Load a spec into this process, to step through it.
+    """Load a spec to step through it, as `mc explore` does, and return a `Model`.
 
-    The arguments are those of `check`.  A class is read from its file as that is now.
-    Raises: `CheckError` for an invalid spec or an unknown name; `ValueError` for an invalid
-    argument, or a class whose source is unavailable.
+    ```pycon
+    >>> from modelcheck import load
+    >>> model = load("specs/outbox.py", parameters={"Order": 1})
+    >>> model.initial_state.enabled_steps
+    (<save(Order1)>,)
+    >>> state = model.initial_state.take("save", "Order1").take("forward")
+    >>> state
+    <Outbox: step 2, forward(Order1)
+      orders = {Order1}
+      outbox = {}
+      broker = {Order1}
+      remembered = {}
+      charged = {Order1: 0}>
+    >>> [(step.process, str(step)) for step in state.enabled_steps]
+    [('the consumer', 'consume(Order1)'), ('the consumer', 'consume_and_stop(Order1)')]
+    >>> state.disabled_actions[0].reasons
+    ('require(o not in self.orders)', 'o not in self.orders is false: Order1 not in {Order1}')
+    >>> done = state.take("consume")
+    >>> done.charged["Order1"], done.is_final, done.undo() == state
+    (1, True, True)
+    ```
+
+    Stepping uses no symmetry reduction, ignores constraints, and does not evaluate temporal or
+    recoverable claims. The spec runs in the calling process, with no limit on time or memory.
+
+    The arguments and exceptions are those of `check`.
     """
     __tracebackhide__ = True  # pytest shows only the error in the spec.
     is_valid = has_type(spec, type, str, os.PathLike)

@@ -89,28 +89,57 @@ class Event:
 class Step:
     """One step of a trace, and the resulting state.
 
-    The first step has no `action` and holds the initial state.  A step that raises has an `error`,
-    and may have no state.  `events` has its calls on the spec's histories.
+    Values are converted as follows:
+
+    | in the spec | in a trace |
+    |---|---|
+    | an element of a sort, or a member of an enum | its name: `"Order1"` |
+    | a float or bytes | its text: `"1.5"` |
+    | a set | a `frozenset` |
+    | a list or tuple | a `tuple` |
+    | a dict | a `Map`, which is an immutable dict |
+    | a `Counter` | a `Map` from each element to its count |
+    | a record | a `Record`: `entry["priority"]` is a field, and `entry.kind` is the class name |
     """
 
     action: str | None
+    """The name of the action."""
     arguments: Map[str, Value]
+    """Its arguments, by name."""
     choices: tuple[Value, ...]
+    """The results of its `oneof` calls."""
     state: Map[str, Value] | None
+    """The fields after the step. A step that raises may have none."""
     error: str | None = None
+    """The exception, if the step raises."""
     events: tuple[Event, ...] = ()
+    """The step's calls on the spec's histories, such as `deliver`."""
 
 
 @dataclass(frozen=True)
 class Run:
     """A trace from an initial state.
 
-    In a lasso, the steps after index `loop` repeat forever; if the behaviour terminates instead,
-    `loop` is the index of the last step.  For a finite trace it is `None`.
+    ```pycon
+    >>> result = check("specs/outbox.py::WithoutMemory", claims="charged_at_most_once")
+    >>> run = result.claims["charged_at_most_once"].run
+    >>> for step in run.steps[1:]:
+    ...     print(step.action, step.arguments["o"], step.state["charged"]["Order1"])
+    save Order1 0
+    forward Order1 0
+    consume_and_stop Order1 1
+    consume Order1 2
+    ```
     """
 
     steps: tuple[Step, ...]
+    """Each `Step`. The first has no `action`, and holds the initial state."""
     loop: int | None = None
+    """In a lasso, the steps after this index repeat forever.
+
+    If the behaviour terminates instead, it is the index of the last step. For a finite trace it is
+    `None`.
+    """
 
     @property
     def depth(self) -> int:
@@ -120,37 +149,40 @@ class Run:
 
 @dataclass(frozen=True)
 class Claim:
-    """The verdict on one claim.
-
-    If it is violated, `run` is the counterexample, `binding` holds the claim's arguments, and
-    `message` describes the exception, if there was one.  If it is inconclusive, `reason` says why.
-    For a violated guarantee of a history, `explanation` is a sentence about `events`.
-    `is_hunted` means that a hunt has found `run`, so that a shorter one may exist.
-    """
+    """The verdict on one claim."""
 
     name: str
+    """The full name."""
     kind: str
+    """The kind of claim, as in the JSON report."""
     verdict: Verdict
+    """One of the verdicts of a `CheckResult`."""
     reason: str | None = None
+    """Why the claim is inconclusive."""
     binding: Map[str, Value] = field(default=Map())
+    """The arguments for which it is violated."""
     run: Run | None = None
+    """The counterexample, as a `Run`."""
     message: str | None = None
+    """The exception, if there was one."""
     explanation: str | None = None
+    """For a violated guarantee of a history, a sentence that explains the violation."""
     events: tuple[Event, ...] = ()
+    """The events that `explanation` mentions."""
     is_hunted: bool = False
+    """Whether a hunt found `run`, so that a shorter one may exist."""
 
 
 @dataclass(frozen=True)
 class Cover:
-    """A cover, and a trace that reaches it, if one was found: a shortest one, except in a hunt.
-
-    `hits` is the number of times that a hunt has reached it.
-    """
+    """A cover, and whether it was reached."""
 
     name: str
     binding: Map[str, Value]
     run: Run | None
+    """A trace that reaches the cover, or `None`. It is a shortest one, except in a hunt."""
     hits: int | None = None
+    """How often a hunt reached the cover."""
 
     @property
     def reached(self) -> bool:
@@ -184,42 +216,61 @@ class Slowdown:
 
 @dataclass(frozen=True)
 class CheckResult:
-    """The result of a check; true exactly when `mc check` would exit with 0.
+    """The result of a check, which is true exactly when `mc check` would exit with 0.
 
-    `claims` and `covers` are keyed by full name, and also find a short name or an alias.  `reason`
-    explains an inconclusive verdict, or a `holds` that still fails.  For a variant, `breaks` lists
-    the claims that it is declared to violate.  `complete` means that every reachable state was
-    explored.  `untested` describes the claims that hold vacuously, and `vacuous` is the part of it
-    that concerns liveness: no fair behaviour, a forced fault, or a stuck instance of a process.
-    `mistyped` is the part that concerns comparisons of unrelated types (MC233).
-    `not_compiled` lists the lines that are outside the compiled subset; if there are any, `note`
-    says what that means for the check.  `slowdowns` lists whatever else left compiled code or
-    turned symmetry reduction off, and `slow_path_share` is the fraction of the generated steps that
-    took the slow path.
+    It is immutable, can be pickled and compared, and holds no open files or processes. A notebook
+    displays it as the HTML report. Later versions may add fields, but never rename one.
     """
 
     spec: str
+    """The file and the class, as `path.py::Class`."""
     parameters: Map[str, Value]
+    """The values of the parameters."""
     verdict: Verdict
+    """`"holds"`, `"holds within"`, `"violated"` or `"inconclusive"`."""
     reason: str | None
+    """Why the verdict is inconclusive, or why a `holds` still fails."""
     exit_code: int
+    """The exit code of `mc check`."""
     claims: Map[str, Claim]
+    """Each `Claim` by its full name. A lookup also accepts a short name or an alias."""
     covers: Map[str, Cover]
+    """Each `Cover`, by name in the same way."""
     actions: Map[str, int]
+    """The count for each action, as in the JSON report."""
     figures: Figures
+    """The statistics of the search: `distinct`, `generated` and `depth`."""
     complete: bool
+    """Whether every reachable state was explored."""
     engine: str
+    """The engine that searched, as in the JSON report."""
     note: str | None
+    """The notes that `mc check` prints, joined."""
     untested: tuple[str, ...]
+    """A message for each claim that was never exercised."""
     breaks: tuple[str, ...] | None
+    """For a variant, the claims that it is declared to violate."""
     twins: tuple[CheckResult, ...]
+    """With `variant=`, the results of the variants."""
     seconds: float = field(compare=False)
+    """The duration of the search."""
     _outcome: bytes = field(compare=False, repr=False)
     vacuous: tuple[str, ...] = ()
+    """The messages in `untested` about vacuous liveness, stuck instances or recovery by a fault."""
     not_compiled: tuple[Finding, ...] = ()
+    """A `Finding` for each line that kept the spec from being compiled.
+
+    It is empty if machine code searched the spec all the same.
+    """
     slowdowns: tuple[Slowdown, ...] = ()
+    """Whatever else left compiled code, or turned symmetry reduction off.
+
+    Each has the attributes of an entry of `slowdowns` in the JSON report.
+    """
     slow_path_share: float = 0.0
+    """The fraction of the generated steps that left compiled code."""
     mistyped: tuple[str, ...] = ()
+    """The messages in `untested` about a comparison of unrelated types (MC233)."""
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

@@ -37,7 +37,22 @@ _MAX_LISTED: Final = 8
 class StepError(ValueError):
     """A step is unknown, ambiguous or disabled, or it raises or leaves a bound.
 
-    `state` is the state before the step, or `None` before the initial state.
+    `state` is the state before the step, or `None` before the initial state. Here the correct spec
+    replays `run`, the counterexample of a variant:
+
+    ```pycon
+    >>> from modelcheck import StepError
+    >>> state = load("specs/outbox.py").replay(run)
+    >>> state.charged["Order1"], state.violated_claims
+    (1, ())
+    >>> try:
+    ...     state.take("forward", "Order2")
+    ... except StepError as error:
+    ...     print(error)
+    disabled: forward(Order2)  specs/outbox.py:64
+      require(o in self.outbox)
+      o in self.outbox is false: Order2 in {}
+    ```
     """
 
     def __init__(self, message: str, state: State | None = None) -> None:
@@ -48,14 +63,17 @@ class StepError(ValueError):
 
 @dataclass(frozen=True)
 class EnabledStep:
-    """A step that a state can take.  `error` is set if it raises or leaves a bound."""
+    """A step that a state can take, with `action`, `arguments` and `choices` as in a `Step`."""
 
     action: str
     arguments: Map[str, Value]
     choices: tuple[Value, ...]
     process: str | None
+    """The process that takes it, if that is known."""
     is_fault: bool
+    """Whether its action has `fault=True`."""
     error: str | None
+    """The error, if the step raises or leaves a bound."""
     _key: str
 
     def __str__(self) -> str:
@@ -69,13 +87,14 @@ class EnabledStep:
 
 @dataclass(frozen=True)
 class DisabledAction:
-    """An action that a process cannot take; `reasons` has the false guard and its values."""
+    """An `action` that a `process` cannot take, with the `path` and `line` of its false guard."""
 
     action: str
     process: str | None
     path: str | None
     line: int | None
     reasons: tuple[str, ...]
+    """The guard and its values, for the arguments that pass the most guards, of at most 512."""
     _text: str = field(compare=False)
 
     def __repr__(self) -> str:
@@ -84,11 +103,18 @@ class DisabledAction:
 
 
 class State:
-    """A state, with the trace that led to it.  States with equal fields are equal.
+    """An immutable state, with the trace that led to it.
 
-    A field is read as `state.name` or `state["name"]`, and one of a component as
-    `state.links.sent` or `state["links.sent"]`.  Whatever runs the spec raises `CheckError` if
-    the spec turns out to be invalid, as for nondeterminism outside `oneof`.
+    `take` returns a new state, so you can branch from any of them. States with equal fields are
+    equal and have the same hash, whatever their traces. A notebook displays a state as the diagram
+    of its trace.
+
+    Read a field as `state.orders`, or one of a component as `state.links.sent`. Values are
+    converted as in a `Step`. `state["links.sent"]` also works, even for a field that is named like
+    a member.
+
+    Whatever runs the spec raises `CheckError` if the spec turns out to be invalid, as for
+    nondeterminism outside `oneof`.
     """
 
     __slots__ = ("_position",)
@@ -167,8 +193,10 @@ class State:
     ) -> State:
         """Return the state after a step.
 
-        `step` is one of `enabled_steps`, its text, or an action's name.  The name is followed by
-        as many arguments and `choices` as are needed to identify one step.
+        `step` is one of `enabled_steps`, its text, such as `"save(Order1)"`, or an action's name. A
+        name is followed by as many leading arguments and `choices` as identify one step. Each is a
+        converted value, its text, or an object of the spec.
+
         Raises: `StepError` unless exactly one step matches, and completes.
         """
         __tracebackhide__ = True  # pytest and notebooks show only the message.
@@ -255,7 +283,7 @@ class State:
     # The trace
 
     def to_run(self) -> Run:
-        """Return the trace that led here, in the form that `check` gives."""
+        """Return the trace that led here as a `Run`, without the loop of a replayed lasso."""
         with public_errors():
             return convert.to_run(self._position.trace_with_events, [*self._fields()])
 

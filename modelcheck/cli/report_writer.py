@@ -2,6 +2,13 @@
 
 A "no result yet" placeholder is written before the work starts, so a killed process never leaves
 the previous run's report behind.
+
+At the end the file has the report, or the diagnostics of a rejected command. After Ctrl-C or an
+internal error it has the results so far, marked as such. A gate that is killed leaves its completed
+runs. In JUnit XML, every outcome without a verdict is an `error`.
+
+Files are replaced atomically, and keep their mode and line endings. A symbolic link is followed.
+Pipes and devices receive only the final report. `-o -` and `-o /dev/stdout` mean standard output.
 """
 
 from __future__ import annotations

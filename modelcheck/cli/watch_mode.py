@@ -1,4 +1,13 @@
-"""`mc check --watch`: run the command in a fresh child process after every save."""
+"""`mc check --watch`: run the command in a fresh child process after every save.
+
+It watches the spec, its manifest, and the modules that it imports or fails to import, except
+installed packages. For a folder, it watches every Python file and manifest, including new ones.
+Without notifications from the file system, a save is noticed within 0.3 s.
+
+A save cancels a running search. A diagnostic or a crash is reported, and the next save is checked
+as usual. Status lines and the locations of failures go to standard error, so `--json` prints one
+line for each spec and check. Each check rewrites the report file.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +43,7 @@ def watch_spec(spec: str, arguments: Sequence[str]) -> int:
     """Run `mc` with `arguments` now, and whenever `spec` or a file that it needs is saved.
 
     Returns on Ctrl-C, with the exit code of the last check, which is 20 if that was unfinished.
-    The problem matcher in `docs/how-to/explore.md` depends on the status lines.
+    The problem matcher in `docs/how-to/counterexamples.md` depends on the status lines.
     """
     path = Path(spec.rpartition("::")[0] or spec)
     watcher = FileWatcher(partial(input_files, path))

@@ -1,4 +1,9 @@
-"""Implementation of `mc doc`: a Markdown page from a spec's docstrings and its normal form."""
+"""Implementation of `mc doc`: a Markdown page from a spec's docstrings and its normal form.
+
+If several specs have the same name, the folder's name is a prefix of the page's, as in
+`all_n.bracha.md`. The page of a rejected spec says that it was rejected. Docstrings appear as
+written: only code spans, code blocks and URLs are formatted.
+"""
 
 from __future__ import annotations
 

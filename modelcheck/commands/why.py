@@ -1,4 +1,18 @@
-"""Implementation of `mc why`: minimize a counterexample by removing steps and replaying."""
+"""Implementation of `mc why`: minimize a counterexample by removing steps and replaying.
+
+    apart         the elements by which two collections that the claim compares differ
+    needed        the steps without any one of which there is no violation
+    never taken   for a lasso or a terminated trace, the enabled actions that are never taken
+    lost          the first step after which every continuation violates the claim
+    instead       steps that were enabled just before that one, and would have made it safe
+
+A continuation has no faults. It runs until no action is enabled, or forever, and does not postpone
+a continuously enabled step indefinitely. For a temporal claim, the spec's own fairness applies
+instead.
+
+The time is close to linear in the length of the trace, plus one pass for each part that is removed.
+It is quadratic if every removal leads to different later states, as with a running checksum.
+"""
 
 from __future__ import annotations
 

@@ -72,7 +72,29 @@ def _install_audit_hook() -> None:
 
 
 class EventLoop(asyncio.AbstractEventLoop):
-    """An event loop for a field of a spec.  Within `with loop:`, it is the running loop."""
+    """An event loop for a field of a spec. Within `with loop:`, it is the running loop.
+
+    Use `with loop:` for a constructor that asks for the running loop. Callbacks and timers run in
+    asyncio's own order. An exception in a callback, which asyncio would only log, is an evaluation
+    error. So is one in a task from `start`, but a task from `create_task` keeps its exception. An
+    action may cancel a task, or complete a future from `create_future`.
+
+    A method that needs the network or a thread, such as `create_connection` or `run_in_executor`,
+    is an evaluation error: override it in a subclass. So is a plain socket that connects, a name
+    lookup, and from Python 3.13 `time.sleep`. Other blocking calls, such as a read from an open
+    socket or a file, really run, once for each path. Patch them, and any clock or randomness.
+
+    A state that holds a task, a coroutine, a generator or a context is rebuilt by running its
+    steps. Such a check finds violations of invariants, deadlocks, exceptions and covers of single
+    states, but never says `holds`. A manifest can therefore expect only violations. A `timeout`
+    action is taken only if no ordinary action is enabled.
+
+    A trace shows where each task is (`at`), the innermost call that it is `within`, and what it
+    `awaits`.
+
+    Install a large library in the environment. In the spec's folder it is rewritten and analysed
+    like the spec, which takes longer.
+    """
 
     def __init__(self) -> None:
         """Begin at time 0, with nothing to run."""

@@ -1,4 +1,7 @@
-"""The HTML report of `mc conform`, with a diagram of the last steps before the blamed event."""
+"""The HTML report of `mc conform`, with a diagram of the last steps before the blamed event.
+
+It shows 16 steps, with a lane for each process of the log. Elements print as the log names them.
+"""
 
 from __future__ import annotations
 

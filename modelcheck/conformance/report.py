@@ -1,4 +1,29 @@
-"""Reports of `mc conform`: text, JSON and the CI formats, whose slow modules load on demand."""
+"""Reports of `mc conform`: text, JSON and the CI formats, whose slow modules load on demand.
+
+Each independent log has a report: a line in JSON, and a test in JUnit, where an inconclusive one is
+an error. SARIF and annotations point at the blamed line. After the verdict, the text has these
+rows:
+
+    suspect      the event at which an unfinished search got no farther; it may be innocent
+    step         the step that the event stands for
+    because      the false guard, or the value that differs
+    spec         its place in the spec
+    allowed      what the spec permits instead
+    waiting      the other events that are due
+    help, look   what to change or to log; the `mc debug` command for the blamed step
+    split, order what the verdict assumes: independent keys, and the order of events
+    model        the size of each sort in the log, the spec's own if larger, and the values of `-p`
+    open         the calls without a return
+    inferred     what was assumed in reading: keys, prefixes, rotated parts, errors, units of time
+    skipped      the lines and files that are not entries
+    ignored      the entries that became no step
+    unchecked    the keys that name no parameter or field, so that nothing was compared with them
+    hidden       the steps of the trace that have no event
+    never seen   the actions that the log never exercises
+    note         if a long log is inconclusive, what keeps its spec from being compiled
+    claims       with `--claims`, those that are true along one explaining trace
+    claim        a claim that no such trace keeps
+"""
 
 from __future__ import annotations
 

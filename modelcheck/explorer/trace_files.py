@@ -1,4 +1,11 @@
-"""Save and load the trace of a position, in the format that `mc replay` reads."""
+"""Save and load the trace of a position, in the format that `mc replay` reads.
+
+A saved trace is the JSON report of a simulation, with its parameters. It is filed under a claim
+that it violates or a cover that it reaches at its end, and otherwise as a cover named `trace`.
+
+The page's Load button keeps the current parameters. A file on the command line brings its own,
+except those in `-p`; with `--model`, it brings none.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,15 @@
-"""Compute updated manifests for `mc gate --write`, preserving order and comments."""
+"""Compute updated manifests for `mc gate --write`, preserving order and comments.
+
+`mc gate SPEC --write` generates the manifest from the actual results. It shows a diff, and asks for
+confirmation on a terminal. Elsewhere, pass `--yes`.
+
+- A warning names each newly recorded violation of the spec itself, as opposed to a variant. Once a
+  violation is the expected result, the gate passes.
+- An existing manifest keeps its order, comments, file mode, encoding and line endings. Short names
+  and aliases of claims are expanded.
+- Nothing is written if the manifest is edited while the command runs or waits (MC373).
+- Nothing is written while a variant's violations differ from its `breaks` (MC388).
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,19 @@ kills it once they are exceeded by a margin (`OverrunDetector`).  Before that, `
 needs no GIL, tells the parent what was running.
 
 The functions for the child do nothing in a process, or on a thread, without a supervisor.
+
+The margins are:
+
+- 1.5 s after `--time` or Ctrl-C, not counting, on Linux, the time that the child waits for a core;
+- at most a second after a second Ctrl-C, unless the child is writing a checkpoint;
+- a quarter of `--memory` plus 128 MiB, where the limit of a sharded search counts as at least 512
+  MiB.
+
+The result is inconclusive, and a store can resume from its last checkpoint. With `--time`,
+`--memory` or `--keep-going`, `mc check` and `mc sweep` still report the violations that they had
+replayed, except for variants, stores and specs with `Monotonic` values. Compiled code replays a
+safety violation at the end of its level. `mc bmc --keep-going` and `mc prove` without `--for-all`
+also keep their violations.
 """
 
 from __future__ import annotations

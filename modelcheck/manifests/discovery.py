@@ -1,4 +1,20 @@
-"""Discover the specs and manifests under a folder, and report what was skipped."""
+"""Discover the specs and manifests under a folder, and report what was skipped.
+
+Given a folder, a command takes every file under it that defines a subclass of `Spec`, whatever the
+file's name. The class may inherit through another file or package, and may be defined inside an
+`if` or `try`. A file that only imports a spec, such as a test, is ignored. Symbolic links are
+followed, and each folder is visited once.
+
+- Hidden folders, virtual environments and `node_modules` are skipped, with a note on standard error
+  if they contain Python files.
+- An unreadable file or folder, a dangling link and a UTF-16 file are errors (MC101, MC104).
+- If a class has a computed base, as in `class Lock(pick())`, and its file imports `modelcheck`, the
+  file is executed to find the base.
+- A class whose base comes from a module that is not installed is skipped with a note. It is an
+  error (MC109) if a method is decorated with `@init`.
+
+A file or folder that is named on the command line is never skipped.
+"""
 
 from __future__ import annotations
 

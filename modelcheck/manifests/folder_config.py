@@ -11,6 +11,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
+from modelcheck.manifests import schema
 from modelcheck.manifests.parser import parse_root_table, read_manifest_source
 from modelcheck.manifests.toml_tables import Table
 from modelcheck.source.diagnostic import ConfigError
@@ -59,7 +60,7 @@ def read_folder_manifest(folder: Path) -> FolderManifest | None:
     top.reject_unknown_keys((_TABLE,))
     table = top.get_table(_TABLE, f"[{_TABLE}]")
     if table is not None:
-        table.reject_unknown_keys((_SPECS, _RUNS, _LEAVE_OUT, _PAGES))
+        table.reject_unknown_keys(schema.keys_of(schema.Folder))
         specs, runs = _read_minimum(table, _SPECS), _read_minimum(table, _RUNS)
         exclusions = _read_exclusions(table)
         pages = table.get_string(_PAGES)

@@ -1,7 +1,4 @@
-"""Manifest data model: a spec's models and their expected results.
-
-Key names follow the manifests of the TLA+ Examples repository where possible.
-"""
+"""Manifest data model: a spec's models and their expected results."""
 
 from __future__ import annotations
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.manifests import manifest as manifest_types
+from modelcheck.manifests import schema
 from modelcheck.manifests.errors import NoManifest, UnknownModel, UnreadableManifest
 from modelcheck.manifests.toml_tables import KeySpans, Table, parse_error_details
 from modelcheck.source.decoding import TomlValue, read_text
@@ -33,41 +34,21 @@ _MUTATION, _FLOOR = "mutation", "floor"
 _MAX_SCORE: Final = 100
 
 _HOLDS, _PROVED, _FOR_ALL = "holds", "proved", "forAll"
-_FULL_MODEL_KEYS: Final = (
-    "result",
-    "distinctStates",
-    "totalStates",
-    "stateDepth",
-    "orbits",
-    "violated",
-)
+_FULL_MODEL_KEYS: Final = schema.keys_of(schema.FullResult)
 """Keys that only a full model has; a brief one has none of them."""
 VACUITY_CHECKED: Final = "vacuityChecked"
 _NAME_LIST_KEYS: Final = ("unreachable", "dead", "untested", "vacuous", "within")
-_COVERAGE_KEYS: Final = ("covers", *_NAME_LIST_KEYS, VACUITY_CHECKED)
+_COVERAGE_KEYS: Final = schema.keys_of(schema.Coverage)
 EXPECTATION_KEYS: Final = (*_FULL_MODEL_KEYS, *_COVERAGE_KEYS)
-_RESOURCE_KEYS: Final = ("store", "cluster", "memory")
-_SHORT_MANIFEST_KEYS: Final = (
-    _HOLDS,
-    *_COVERAGE_KEYS,
-    _PROVED,
-    _FOR_ALL,
-    "twins",
-    SIBLINGS,
-    *_RESOURCE_KEYS,
+_EXTRA_KEYS: Final = schema.keys_of(
+    schema.Proofs, schema.Variants, schema.Siblings, schema.Resources
 )
+_SHORT_MANIFEST_KEYS: Final = (_HOLDS, *_COVERAGE_KEYS, *_EXTRA_KEYS)
 """The top-level keys of a short manifest, which describe a brief `default` model."""
 _MODEL_KEYS: Final = (
-    "time",
-    "parameters",
-    "mode",
-    _HOLDS,
+    *schema.keys_of(schema.Settings, schema.Holds),
     *EXPECTATION_KEYS,
-    _PROVED,
-    _FOR_ALL,
-    "twins",
-    SIBLINGS,
-    *_RESOURCE_KEYS,
+    *_EXTRA_KEYS,
 )
 
 
@@ -87,15 +68,8 @@ def read_manifest(spec: Path) -> manifest_types.Manifest:
         raise ConfigError(NoManifest(str(spec), str(path), span=file_span(str(spec))))
     root = parse_root_table(source)
     is_short = "models" not in root.entries and _HOLDS in root.entries
-    root.reject_unknown_keys(
-        (
-            *(_SHORT_MANIFEST_KEYS if is_short else ("models",)),
-            _CLAIMS,
-            _MUTATION,
-            _CLASSIFY,
-            _HUNTS,
-        )
-    )
+    model_keys = _SHORT_MANIFEST_KEYS if is_short else ("models",)
+    root.reject_unknown_keys((*model_keys, *schema.keys_of(schema.TopLevel)))
     models = None if is_short else root.get_table("models", "[models]")
     model_tables = () if models is None else models.subtables()
     if models is not None and DEFAULT_MODEL not in models.entries:
@@ -136,7 +110,7 @@ def _parse_classify(
     table = root.get_optional_table(_CLASSIFY)
     if table is None:
         return manifest_types.ClassifyModel()
-    table.reject_unknown_keys(("model", "parameters"))
+    table.reject_unknown_keys(schema.keys_of(schema.Classify))
     name, own, span = table.entries.get("model"), _parse_parameters(table), table.span("parameters")
     for model in models:
         if model.name == name:
@@ -149,7 +123,7 @@ def _parse_classify(
 
 
 def _parse_hunt(variant: str, table: Table) -> manifest_types.HuntedVariant:
-    table.reject_unknown_keys(("parameters", "seed", "time"))
+    table.reject_unknown_keys(schema.keys_of(schema.Hunt))
     fast = manifest_types.TimeClass.FAST
     time = table.get_enum("time", manifest_types.TimeClass, fast) or fast
     seed = table.get_count("seed") if "seed" in table.entries else None
@@ -162,7 +136,7 @@ def _min_mutation_score(root: Table) -> int | None:
     table = root.get_optional_table(_MUTATION)
     if table is None:
         return None
-    table.reject_unknown_keys((_FLOOR,))
+    table.reject_unknown_keys(schema.keys_of(schema.Mutation))
     floor = table.get_count(_FLOOR, minimum=1)
     if floor is not None and floor > _MAX_SCORE:
         requirement = "a percentage from 1 to 100"
@@ -228,7 +202,7 @@ def _parse_model(name: str, table: Table, path: Path) -> manifest_types.Model | 
         table.report_invalid_value(
             "parameters", table.entries["parameters"], requirement, "parameters = {}"
         )
-    if _HOLDS not in table.entries and not _is_partial(table):
+    if _HOLDS not in table.entries and not is_partial(table):
         table.report_missing_key(_HOLDS, 'holds = ["agreement"]')
     expected = _parse_expectation(table, table.get_string_list(_HOLDS))
     if expected is not None and _PROVED in table.entries:
@@ -261,7 +235,7 @@ def _parse_siblings(model: Table) -> Iterator[tuple[str, manifest_types.Expectat
     tables = model.get_optional_table(SIBLINGS)
     for name, table in () if tables is None else tables.subtables():
         table.reject_unknown_keys((_HOLDS, *EXPECTATION_KEYS))
-        if _HOLDS not in table.entries and not _is_partial(table):
+        if _HOLDS not in table.entries and not is_partial(table):
             table.report_missing_key(_HOLDS, 'holds = ["agreement"]')
         if expected := _parse_expectation(table, table.get_string_list(_HOLDS)):
             yield name, expected
@@ -292,8 +266,34 @@ def _is_brief_model(table: Table) -> bool:
     return _HOLDS in table.entries and not any(key in table.entries for key in _FULL_MODEL_KEYS)
 
 
-def _is_partial(table: Table) -> bool:
-    """Return whether a table lists violations, and no other result."""
+def is_partial(table: Table) -> bool:
+    """Return whether a table lists violations, and no other result.
+
+    A bug can make the state space infinite. If the search of a failing spec or variant does not
+    end, `--write` records the violations that it has found, and no other result:
+
+    ```toml
+    [models.default]
+    time = "fast"
+    violated = { charged_once = 2 }
+    ```
+
+    **Such a table does not show that any claim holds.** The gate stops soon after these violations,
+    and skips the search with symmetry reduction. It fails if one is missing or has another length,
+    or if it meets a further one.
+
+    `--write` gives up after 1,024,000 states, or 16,000 if the spec is not compiled. It gives up
+    after 1,000 if those are already 250 steps deep, as when each step appends to a list. But it
+    always goes on until it has a violation or, for a variant, each one in its `breaks`.
+
+    A class with recorded counts keeps them, however large. Its search is given up only if it has a
+    violation, and more than both 1,000 states and four times its `distinctStates`. The gate then
+    fails. A model with a `store` or a `cluster` is always searched to the end.
+
+    The gate also searches to the end a variant that a short manifest checks by its `breaks`. If
+    that variant is too large, `--write` adds a table `[twins.NAME]` with its violations. The other
+    variants still need no table.
+    """
     keys = table.entries.keys() & {_HOLDS, *EXPECTATION_KEYS}
     return keys == {"violated"} and bool(table.entries["violated"])
 
@@ -331,7 +331,7 @@ def _parse_expectation(
 ) -> manifest_types.Expectation | None:
     distinct = generated = depth = None
     result: manifest_types.ResultKind | None = manifest_types.ResultKind.SUCCESS
-    has_counts = not (_is_brief_model(table) or _is_partial(table))
+    has_counts = not (_is_brief_model(table) or is_partial(table))
     if has_counts:
         result = table.get_enum("result", manifest_types.ResultKind)
         distinct = table.get_count("distinctStates")
@@ -362,6 +362,6 @@ def _parse_expectation(
         lists.get("within", ()),
         spans,
         vacuous=lists.get("vacuous"),
-        is_partial=_is_partial(table),
+        is_partial=is_partial(table),
         is_vacuity_checked=is_vacuity_checked,
     )

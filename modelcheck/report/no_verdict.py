@@ -1,6 +1,10 @@
 """Reports for checks without a verdict: rejected, interrupted or crashed.
 
 They tell a reader who does not see the exit code that nothing was established.
+
+In JSON, `reason` is `refused` for an invalid spec or a usage error, and `time` or `memory` for a
+limit on a log. It is `unfinished` if the command is still running, was killed, or ran out of file
+descriptors or memory.
 """
 
 from __future__ import annotations

@@ -1,4 +1,27 @@
-"""Render a trace as a table of steps: number, actor, action and state changes."""
+"""Render a trace as a table of steps: number, actor, action and state changes.
+
+The `who` column has the node that `processes/attribution.py` finds. A parameter named like a
+recipient (`to`, `dst`, `dest`, `destination`, `target`, `victim`, `recipient`, `addressee`) stays
+an argument, as in `forge(to=Replica1)`, unless the action's name begins like `receive`, `deliver`
+or `handle`. Diagrams keep such a step in the recipient's lane. A long record that a step removes
+and has as its argument reads `- (the argument)`, or `(the argument m)` if there are several.
+
+Without `--full`, a trace of more than 30 steps is abbreviated. One line replaces repeated steps, or
+steps in the middle on which the violated invariant does not depend. It depends on the steps that
+write its fields, on those that write what they read, and so on. In a deadlock, a lasso or a replay,
+every step counts. At most the last 100 such rows of the middle are kept.
+
+A step of a process shows the instance, the label that it resumes and the line of that `yield`.
+Within a bundled component, such as `Lock.acquire`, the line is that of the user's `yield from`. The
+last change says where the instance waits next, with the live locals that are new or have changed:
+`at swap(seen=0)`. At a component's label it reads `at acquire (locals: name="index")`, since they
+need not be arguments. Locals that start with `_` and the position of a `for` are omitted, and a
+helper's local hides a caller's of the same name.
+
+A fault of `cancels=`, `crashes=` or `restarts=` is the step `cancel`, `crash` or `restart` of its
+victim. Other rows call a step `increment at swap`, while JSON and manifests use the action's name,
+`increment_swap`.
+"""
 
 from __future__ import annotations
 

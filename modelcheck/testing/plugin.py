@@ -1,7 +1,62 @@
-"""pytest plugin entry point: hooks that collect spec files as tests.
+"""When `modelcheck` is installed, pytest collects specs along with other tests.
 
-Every pytest run loads this module, so it imports the rest only when it meets a spec.
+```console
+$ pytest specs/outbox.py -v
+...
+specs/outbox.py::Outbox PASSED
+specs/outbox.py::Outbox.charged_at_most_once PASSED
+...
+specs/outbox.py::WithoutMemory PASSED
+...
+```
+
+| test | passes if |
+|---|---|
+| `Outbox` | the whole check passes: claims, covers, deadlock and evaluation errors |
+| `Outbox.charged_at_most_once` | the claim holds |
+| `WithoutMemory` | the variant violates exactly the claims that it declares |
+
+A failing test prints the report. A claim that is never exercised gives a warning, except in a
+variant. The warnings about vacuous liveness, and about a spec that is not compiled, never fail a
+test. Manifests are not read: use `mc gate` for those.
+
+The claims of components, such as a history's promises, belong to the spec's test. One is a test of
+its own if you name it: `pytest specs/isis.py::Isis.total_order`.
+
+All claims of a spec share one search, and each variant has its own. `-k`, `--lf`, `-x` and
+`--junitxml` work as usual. With pytest-xdist, pass `--dist loadgroup`, so that the search is not
+repeated in each worker.
+
+A `.py` file is collected if it mentions `modelcheck` and defines a subclass of `Spec`, unless it
+matches `python_files`, as `test_*.py` does. Specs are imported only in child processes.
+`-p no:modelcheck` disables the plugin.
+
+Set parameters in the pytest configuration, with one entry for each model:
+
+```toml
+[tool.pytest.ini_options]
+spec_parameters = ["outbox.py: Order=2", "outbox.py: Order=3", "raft*.py: Node=3 Term=2"]
+```
+
+Or set them with marks in the spec's file, which `-m` can also select:
+
+```python
+pytestmark = [pytest.mark.slow, pytest.mark.parameters(Order=3)]
+```
+
+The parameters appear in the test IDs: `Outbox.charged_at_most_once[Order=3]`. The mark also accepts
+the syntax of `-p`: `pytest.mark.parameters("Order=3")`.
+
+`pytest.mark.hunt(Order=9, time=30, seed=1)` adds a model that is hunted instead of searched. A
+claim fails if it is violated, and is skipped otherwise. A variant passes once each claim in its
+`breaks` is violated.
+
+Marks must be literals, assigned to `pytestmark` with `=` or `+=` at the top level of the file. Any
+other use of `pytestmark` or of these two marks is a collection error. So is an entry of
+`spec_parameters` that matches no spec in the test run or under pytest's root directory.
 """
+
+# Every pytest run loads this module, so it imports the rest only when it meets a spec.
 
 from __future__ import annotations
 

@@ -40,7 +40,27 @@ _REPORT_WIDTH: Final = 70
 class Recorder:
     """Records what processes broadcast and deliver, and checks the guarantees of that run.
 
-    Any thread or task may record.  Only the order of each process's own calls counts.
+    It works in the calling process, without files. Any thread or task may record. Only the order of
+    each process's own calls counts.
+
+    ```pycon
+    >>> from modelcheck.testing import Recorder
+    >>> run = Recorder(["worker-1", "worker-2"], senders="shop", groups={"mail": "worker-*"})
+    >>> run.broadcast("shop", 1)
+    >>> run.deliver("worker-1", 1)
+    >>> run.deliver("worker-2", 1)
+    >>> run.assert_promises("at_least_once", crashed="worker-1", strict=True)
+    >>> run.classify().histories[0].because["no_duplication"]
+    'group mail delivered 1 twice'
+    ```
+
+    A process is a string or an integer, and one name may stand for a list. `senders` and `crashed`
+    take globs. Messages are copied, and compared as JSON: `1` equals `1.0`, but neither `True` nor
+    `"1"`. `partition` splits the run, as `--split partition` does. A broadcast without a partition
+    takes that of its deliveries.
+
+    An unknown promise or process raises `CheckError`. An invalid event raises `ValueError`. So does
+    every later check, in case a thread or task swallowed the first exception.
     """
 
     def __init__(
@@ -52,9 +72,10 @@ class Recorder:
         subscriptions: Mapping[str, _Names] | None = None,
         allow: _Names = (),
     ) -> None:
-        """Start a run.  `processes` names every receiver, since one may never record anything.
+        """Start a run. `processes` names every receiver, since one may never record anything.
 
-        The others are `--senders`, `--group`, `--subscribe` and `--allow` of `mc classify`.
+        The other arguments are `--senders`, `--group`, `--subscribe` and `--allow` of
+        `mc classify`.
         """
         self._processes = _names("processes", processes)
         validate_argument("processes", processes, bool(self._processes), "at least one name")
@@ -123,7 +144,9 @@ class Recorder:
     def classify(
         self, *promises: str, complete: bool = True, crashed: _Names = (), strict: bool = False
     ) -> ClassifyResult:
-        """Return the verdicts on the events so far.  If `complete`, a missing delivery is a loss.
+        """Return a `ClassifyResult` for the events so far, whose `lines` are those of the calls.
+
+        If `complete`, a missing delivery is a loss.
 
         Raises: `CheckError` if there is no result, as for a misspelt promise; `ValueError` for an
         invalid argument, here or in an earlier event.

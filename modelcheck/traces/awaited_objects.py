@@ -2,6 +2,10 @@
 
 The components have no owner in their state, and an object may move between places.  So the steps of
 the trace are run again, from the last to the first, to see what each has done to that very object.
+
+Only the last 300 steps are read. If the holders are unknown, as for a semaphore that one process
+releases for another, the object is `not free`. A queue is `empty` or `full`, and an event is
+`not set`. For an object of the user's class, the report has the step that last changed it.
 """
 
 from __future__ import annotations

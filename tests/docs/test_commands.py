@@ -1,4 +1,4 @@
-"""The command reference is current, and the page of exit codes has all of them."""
+"""The command reference is current, and the page on results has all exit codes."""
 
 from __future__ import annotations
 
@@ -19,5 +19,5 @@ def test_the_command_reference_is_up_to_date(pytestconfig: pytest.Config) -> Non
 
 
 def test_the_exit_codes_are_listed_in_order_of_severity() -> None:
-    page = (DOCS / "reference" / "exit-codes.md").read_text(encoding="utf-8")
+    page = (DOCS / "reference" / "verdicts.md").read_text(encoding="utf-8")
     assert [int(code) for code in re.findall(r"^\| (\d+) \|", page, re.MULTILINE)] == [*ExitCode]

@@ -1,4 +1,4 @@
-"""The commands of `docs/how-to/explore.md` print what the page shows."""
+"""Without compilation too, the graphs of `docs/how-to/counterexamples.md` are as the page says."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     import pytest
 
 ROOT = Path(__file__).parents[2]
-PAGE = ROOT / "docs" / "how-to" / "explore.md"
+PAGE = ROOT / "docs" / "how-to" / "counterexamples.md"
 
 
 def test_a_command_prints_what_the_page_shows(
@@ -22,7 +22,7 @@ def test_a_command_prints_what_the_page_shows(
     page = PAGE.read_text(encoding="utf-8")
     monkeypatch.chdir(tmp_path)
     Path("specs").symlink_to(ROOT / "specs")
-    sessions = re.findall(r"(?ms)^```console\n\$ mc (.*?)\n(.*?)^```$", page)
+    sessions = re.findall(r"(?ms)^```console\n\$ mc (check .*?)\n(.*?)^```$", page)
     assert sessions
     for command, printed in sessions:
         assert run([*shlex.split(command), "--engine", "python"]) == 0

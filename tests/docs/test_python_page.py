@@ -1,4 +1,4 @@
-"""The examples in `docs/reference/python.md` run as doctests."""
+"""`docs/reference/python.md` is current and complete, and its examples run as doctests."""
 
 from __future__ import annotations
 
@@ -6,9 +6,21 @@ import doctest
 
 import pytest
 from support.documents.doc_examples import DOCS, ROOT
+from support.documents.docstrings import assert_current
+from support.documents.python_page import SECTIONS, render_python_page
 
+from modelcheck import API_MODULES, testing
 from modelcheck.api import check, conform
 from modelcheck.api.worker import handle_request
+
+
+def test_the_page_on_python_is_current(pytestconfig: pytest.Config) -> None:
+    assert_current(DOCS / "reference" / "python.md", render_python_page(), pytestconfig)
+
+
+def test_the_page_on_python_has_every_public_name() -> None:
+    shown = {subject.__name__ for subjects in SECTIONS.values() for subject in subjects}
+    assert shown >= {*API_MODULES, *testing.__all__, "Recorder"}
 
 
 @pytest.mark.thorough

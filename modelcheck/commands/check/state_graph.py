@@ -1,4 +1,16 @@
-"""Implementation of `mc check --graph`: choose an engine, and build the graph or refuse it."""
+"""Implementation of `mc check --graph`: choose an engine, and build the graph or refuse it.
+
+The graph is that of one class. It includes symmetric states, and those after a violation.
+`Monotonic` values are shown modulo shifts, and `--property` selects the claims and covers that are
+marked.
+
+In a projection, an arrow lists the actions that lead from some state of one node to some state of
+the other, whichever process takes them. Steps that change none of the values are left out, unless
+they are marked. A projection of more than 1,000 states is searched by `graph_scan.py`.
+
+The limits of the check also apply to the graph, which then says that it is incomplete. It gets half
+of `--time`.
+"""
 
 from __future__ import annotations
 

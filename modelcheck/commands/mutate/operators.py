@@ -2,6 +2,16 @@
 
 Only actions and processes are mutated: not claims, helpers shared with claims, ghost fields,
 generated code, or code in other files.
+
+    drops a guard         replaces one condition of a `require` with `True`
+    moves a threshold     changes a numeric bound by one; `if items:` is `if len(items) > 0:`
+    swaps a quantifier    replaces `all` with `any`, or the reverse
+    skips an assignment   leaves a field unchanged
+    loses a message       allows a sent message to be lost
+    stops half way        allows a step to stop between two assignments, as in a crash
+
+A history's events are not mutated either. An invalid mutant does not count, which includes one that
+removes an action's only assignment.
 """
 
 from __future__ import annotations

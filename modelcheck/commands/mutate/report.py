@@ -1,4 +1,8 @@
-"""The result of `mc mutate`, with its score, and its text and JSON reports."""
+"""The result of `mc mutate`, with its score, and its text and JSON reports.
+
+An undecided mutant counts as not killed. After Ctrl-C, the report has the mutants so far, and no
+score.
+"""
 
 from __future__ import annotations
 

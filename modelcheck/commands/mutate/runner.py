@@ -8,6 +8,14 @@ Most of a small mutant's cost is compilation. So it starts from what was found f
 Both are guesses that the compiler and the search verify. Machine code is shared only through the
 cache, by the digest of its IR. The original's transitions are kept for all comparisons, but only
 on its own side. So nothing gives a mutant the original's behaviour.
+
+A mutant of a finite spec may be infinite, so it has a limit on states. It also has one on CPU time:
+2 s, plus 5 times the original's compilation and 200 times its search. `--time` or `--max-states`
+lifts that. Like a search, the comparison with the original ends with the step that leaves a
+constraint.
+
+A mutant may break a condition on which the original was compiled, and then be checked without
+compilation. If it survives there, it has no trace.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Replay a trace saved from one spec class against another, such as a fixed variant."""
+"""Replay a trace saved from one spec class against another, such as a fixed variant.
+
+The classes may differ in their fields, actions, parameters and `promises`. The first state that
+differs from the saved one is reported, but fails the replay only if the class is the same.
+"""
 
 from __future__ import annotations
 

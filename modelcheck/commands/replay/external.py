@@ -1,4 +1,15 @@
-"""Replay a TLC or ITF trace against a spec."""
+"""Replay a TLC or ITF trace against a spec.
+
+TLC's output may be written with or without `-tool`, and only its first trace is read. Action names
+only label the report. If no action connects two states, the report has the closest step.
+
+A trace that omits fields is allowed if some values of those fields fit all of its states. A lasso
+must repeat forever, including the step that closes it. If omitted fields have not repeated after
+1000 iterations, the result is inconclusive.
+
+Quint's `mbt::` variables are skipped, and `main::bank::total` is the field `total`. The tag of a
+variant is an enum member, the name of a record class, `Some` or `None`.
+"""
 
 from __future__ import annotations
 

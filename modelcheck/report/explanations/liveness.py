@@ -4,6 +4,11 @@ with c = Client1, after step 1 this is true:
 c in self.waiting
 and from then on, this is never true:
 self.holder == c
+
+If a lasso never takes a step that stays possible, the report's `help` names the process that lacks
+`fair="weak"`. If the lasso stutters, it also names such an action, but never a fault. If a false
+guard compares a counter with a constant, the lasso may exist only because the model ends there. The
+`help` then suggests a `@constraint` instead, unless the file also applies `-=` to the counter.
 """
 
 from __future__ import annotations

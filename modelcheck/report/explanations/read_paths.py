@@ -3,6 +3,9 @@
 For `self.nodes[0].is_leader()`, where that method reads `role`, the result is not the field
 `self.nodes`, but `self.nodes[0].role`. Attributes are selected by name (`traces/claim_reads.py`),
 and the keys of a field from the claim's source. A value that loses nothing stays in one piece.
+
+A literal or a parameter as the key of a field selects that entry, and any other key shows all
+entries. If the code calls `getattr` or `vars`, objects are shown whole.
 """
 
 from __future__ import annotations

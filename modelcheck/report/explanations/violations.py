@@ -3,6 +3,9 @@
 with a = Receiver1, b = Receiver2, both are false:
   len(mine) > len(theirs)        1 > 1
   mine == theirs[: len(mine)]    [Message1] == [Message2]
+
+A mutable object is called by its place, as in `for a = nodes[Server1]`, unless the state has an
+equal object elsewhere.
 """
 
 from __future__ import annotations

@@ -1,6 +1,20 @@
 """Lay out the sequence diagram: lifelines, steps and message arrows.
 
 x is a percentage of the width and y is in pixels, so one drawing fits every width.
+
+- Each node has a lane. With more than eight, only those involved in the trace have one. The lane
+  `others` has the steps whose node is not evident.
+- A lane is marked `crashed` or `traitor` if its node is in a field named `crashed` or `traitors`.
+- A box shows a step's changes to the state that the claim reads. In a livelock that state is
+  constant, so it also shows the fields that change in the cycle, except resets to their initial
+  values. A step of a process shows its write to a field that another instance reads or writes.
+- A red box and ring mark an event in the explanation of a violated guarantee.
+- An arrow is bold if the step that receives it has a box or violates the claim. Its label has the
+  message's kind and as many values as fit, first those in which messages of that kind differ. `+2`
+  counts further messages on the arrow. In a crowded multicast, only one arrow is labelled.
+- A dashed line ends in a cross if its message is lost, and in a ring if it is still in flight.
+- The point of no return is that of `mc why`. It is omitted if `--time` or `--memory` runs out
+  first.
 """
 
 from __future__ import annotations

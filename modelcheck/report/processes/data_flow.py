@@ -2,6 +2,10 @@
 
 A read is relevant if it is in the dynamic backward slice of the claim (Korel and Laski, "Dynamic
 program slicing", 1988), with whole steps as statements.
+
+For a safety claim, the diagram shows the relevant reads that another process overwrites, as in a
+lost update. It also shows the values from which the last step computes its result, or that it reads
+before it raises.
 """
 
 from __future__ import annotations

@@ -2,6 +2,36 @@
 
 No arrow is better than a false one.  So a message has an arrow only if its sender is known, and it
 ends at the step that takes it only if that step is of its recipient.
+
+A message is a value that one node adds to the state, and another receives in one of these ways:
+
+    self.network.remove(m)                               `m`
+    require(m in self.sent)                              `m`
+    {m for m in self.sent if m.number == n}              each selected `m`
+    sum(1 for p in Process if self.echoed.get(p) == v)   each counted `self.echoed[p]`
+    self.nodes[me].inbox.pop(0)                          the element
+    m = self.slot[me]; del self.slot[me]                 `m`
+    self.seen[me] |= self.seen[other]                    each element of `self.seen[other]`
+    gossip(src, dst) changes the entry of `dst`          the call
+
+There is no arrow for:
+
+- what may be shared data, such as another node's state, a number in a shared set, a pool, a lease
+  or a wait queue;
+- a step like `deliver(m, lost)` that has a Boolean argument or choice, and only removes the
+  message;
+- a dead message that a step discards beside the one it takes, or an inbox that is cleared unread;
+- an action that only removes messages, unless its name has a word such as `receive`, `deliver` or
+  `handle`;
+- a message that is sent by a step that changes several nodes;
+- a step that empties the inboxes of several nodes.
+
+A spec that is not compiled has arrows only for messages that a step removes or has as an argument.
+A message is *lost* if a step with `fault=True`, or with a name such as `drop` or `crash`, removes
+it.
+
+A label leaves out the addresses and the envelope. `Message(PROMISE, src=1, dst=0, term=2)` becomes
+`PROMISE(term=2)`, and `Packet(src, dst, body)` shows its body.
 """
 
 from __future__ import annotations

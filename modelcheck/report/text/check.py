@@ -2,6 +2,9 @@
 
 A violation is reported with the claim and its location, the false clause, the model, the
 counterexample as state diffs, the statistics and the command that opens the debugger.
+
+Each claim has a line, but the lemmas that hold share one, unless `--property` selects them. A trace
+that violates several claims is printed once.
 """
 
 from __future__ import annotations

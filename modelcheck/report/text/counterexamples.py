@@ -1,4 +1,13 @@
-"""Text sections for counterexamples and cover witnesses, with the guards that block a deadlock."""
+"""Text sections for counterexamples and cover witnesses, with the guards that block a deadlock.
+
+For each action and process, a deadlock shows the arguments and choices that pass the most guards.
+Above 12 entries, each guard is shown once, unless `--full` is given. HTML and JSON have all
+entries.
+
+A lasso has `blocked` rows for the fair actions that are disabled throughout its loop. Unless it
+stutters, calls with the same false guard and values share an entry. If it stutters and the spec has
+a `@fair` method, there are rows for all actions except faults.
+"""
 
 from __future__ import annotations
 

@@ -10,7 +10,16 @@ Many users read only this line, so it must not claim more than the report does. 
 selects the verdict, so the two cannot disagree. A line that is too long loses its end, so whatever
 restricts the verdict, such as "within constraints", comes before any list of names.
 
-The forms are listed in `docs/reference/exit-codes.md`.
+The line is cut to 80 columns. `--quiet` omits it, and so does a command that ends with an error or
+Ctrl-C before any spec has a report. `docs/reference/verdicts.md` lists the forms that exit with 0
+after a partial check. The other forms for one spec are:
+
+    proved: 2 claims for all allowed N, F              0, for all that satisfy the assumptions
+    rechecked: the certificate's claims at this size   0, the certificate is valid
+    violated: exclusion                                11 to 13, or 75
+    possibly vacuous: unreached cover: busy            14, also for an unreached abstract action
+    inconclusive: time limit reached                   10 or 20
+
 Tests: `tests/cli/reports/test_result_line.py`.
 """
 

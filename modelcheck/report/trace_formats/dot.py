@@ -1,4 +1,11 @@
-"""Write a trace or a state graph in Graphviz DOT."""
+"""Write a trace or a state graph in Graphviz DOT.
+
+In a state graph, a red node violates an invariant, is a deadlock or has an evaluation error, and
+its last lines say which. A red arrow violates a step invariant or a refinement, or lies on the
+cycle of a lasso. A lasso without a visible cycle marks its last state. A field with the same value
+in every state is in the caption. Above 400 edges, the arrows are straight and their labels are
+tooltips.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,19 @@
 """Write a trace in the Informal Trace Format (ITF) of Apalache and Quint.
 
 See https://apalache-mc.org/docs/adr/015adr-trace.html.
+
+`loop` is the index of the first state of the cycle, which is the successor of the last state. It is
+left out if `Monotonic` values rise in the cycle. A state's `#meta` has the `action` that produced
+it, and its `arguments`. The trace's `#meta` has the claim under `property`, the type of each field
+in Apalache's syntax under `varTypes`, and under `failed` a final step that produced no state.
+
+Every integer is a `#bigint`. Elements of sorts and enums are `Str`, and `None` is `"None"`. A
+record has its class name under `is`, and a bag is a map from elements to counts. A union whose
+members differ in type, or share a name, is an ITF variant:
+
+    Node | None   Str                           "Node1", "None"
+    int | None    Some(Int) | None(UNIT)        {"tag": "Some", "value": {"#bigint": "2"}}
+    Ask | Ack     Ask({ is: Str, ... }) | ...   {"tag": "Ask", "value": {"is": "Ask", ...}}
 """
 
 from __future__ import annotations

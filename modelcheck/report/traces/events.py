@@ -1,4 +1,17 @@
-"""Show a step's exceptions, and its events in place of the changes to the histories' fields."""
+"""Show a step's exceptions, and its events in place of the changes to the histories' fields.
+
+    raises Conflict at line 25, caught at line 27                   a `raise`, also in a helper
+    raises KeyError(5) at line 31, caught at line 30                an operation that failed
+    throws Cancelled into client[0] at line 40, caught at line 42   a `throw` or a cancellation
+
+In a process, a `raise` may show only its class, or a base class if it raises the exception of an
+earlier step again. The handler is shown only if this step enters it, so not if a `finally` on the
+way yields, returns or raises. An exception that nothing catches is the `error` of the step.
+
+An event reads `delivers Message1`. JSON keeps the fields of the histories. A subclass of a history
+is shown in the same way, but the claims and fields that it adds are reported like those of any
+component.
+"""
 
 from __future__ import annotations
 

@@ -14,6 +14,9 @@ Keys are compared as text with the values that reports print, so users can copy 
 and nothing is evaluated. A path is checked before the search as far as the types allow. Reading it
 from a state must never raise, since a key may exist in only some states.
 
+A key that the types cannot rule out is shown as `(absent)` until it exists. So is an attribute that
+a library or `setattr` might create.
+
 Tests: `tests/cli/reports/test_trace_focus.py`, and `tests/cli/reports/test_state_graph.py`.
 """
 

@@ -9,6 +9,15 @@ Unequal records in one report must never look the same. If `Job` hides `id`, and
 jobs that differ only in it, the `id` is shown after all. This is why a display is built from all
 the steps that the renderer will print.
 
+Fields are named in an instance of a plain class, in the order of `__init__`, and in a record with a
+`field(repr=False)`. They are also named in a record that has more than three fields, or three of
+which two are numbers, Booleans or `None`. Such a record omits a field that has its default, if that
+is a literal, an enum member, an empty collection, or a record or tuple of literals and enum
+members.
+
+A `__repr__` is never called. A change to a hidden field is still listed, and JSON and saved traces
+have every field. Guards in `blocked` rows and error messages show records by position.
+
 Tests: `tests/unit/report/test_record_display.py`.
 """
 

@@ -36,7 +36,7 @@ _RESERVED: Final = frozenset({START, "state", "stop", "elements", "parameters"})
 
 
 class Comparison:
-    """Equality up to representation, as `docs/how-to/drive.md` lists it for each kind of value."""
+    """Equality up to representation, as `Drives` documents it for each kind of value."""
 
     def __init__(self, classes: Mapping[str, type]) -> None:
         """Take the spec's classes by name."""

@@ -19,13 +19,17 @@ def drive(
 ) -> Callable[..., None]:
     """Return a test in which a spec drives an implementation.
 
-    Assign it at the top level of a test file: `test_shop = drive(Driver)`.
-    `runs` is `transitions()`, the default, or `hypothesis()`.  `parameters` are those of the model,
-    as for `check`.  The actions named in `exclude` are never taken.  After a failure, at most
-    `shrink_runs` further runs look for a shorter one.
+    Assign it at the top level of a test file: `test_shop = drive(Driver)`. `runs` is
+    `transitions()`, the default, or `hypothesis()`. `parameters` are those of the model, as for
+    `check`. The actions named in `exclude` are never taken, and need no method.
 
-    The spec is loaded when the test runs.  The test raises `DriveFailure` if the implementation
-    differs from the spec, and `DriverError` if it has no result.
+    After a failure, at most `shrink_runs` further runs look for a shorter one. The report says
+    `every shorter sequence passed` if the spec is deterministic and they all ran, and
+    `the shortest found` otherwise.
+
+    The spec need not be compiled. It is loaded when the test runs, in the test's own process. The
+    test raises `DriveFailure` if the implementation differs from the spec, and `DriverError` if it
+    has no result.
     """
     __tracebackhide__ = True
     chosen = transitions() if runs is None else runs

@@ -10,7 +10,10 @@ _PUBLIC_MODULE: Final = "modelcheck.testing"
 
 
 class DriveFailure(AssertionError):
-    """The implementation differs from its spec.  `steps` has the calls after `start()`."""
+    """An `AssertionError`: the implementation differs from its spec.
+
+    `steps` has the calls after `start()`.
+    """
 
     __module__ = _PUBLIC_MODULE
 
@@ -20,13 +23,17 @@ class DriveFailure(AssertionError):
 
 
 class DriverError(Exception):
-    """The test has no result: the driver, the spec or an argument of `drive` is at fault."""
+    """The test has no result: the driver, the spec or an argument of `drive` is at fault.
+
+    The causes are a missing method, an unknown field, an invalid spec, too many transitions, or no
+    step at all.
+    """
 
     __module__ = _PUBLIC_MODULE
 
 
 class UnreachedWarning(UserWarning):
-    """A test passed, but left a part of the spec untested."""
+    """A test passed, but left something untested, such as a transition or an action."""
 
     __module__ = _PUBLIC_MODULE
 

@@ -1,4 +1,4 @@
-"""`mc check --watch` in a terminal, as the problem matcher of docs/how-to/explore.md reads it."""
+"""`mc check --watch` in a terminal, as the problem matcher in the manual reads it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from modelcheck.cli.main import run
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")
 
-PAGE = (Path(__file__).parents[3] / "docs" / "how-to" / "explore.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[3] / "docs/how-to/counterexamples.md").read_text(encoding="utf-8")
 (TASK,) = json.loads(PAGE.split("```json")[1].split("```")[0])["tasks"]
 MATCHER = TASK["problemMatcher"]
 SPEC = """\

@@ -16,7 +16,7 @@ from modelcheck.cli.app import mc_group
 _HEAD: Final = """# Commands
 
 This page has the same text as `mc COMMAND --help`. `pytest tests/docs/test_commands.py
---update-golden` generates it. The [exit codes](exit-codes.md) have a page of their own.
+--update-golden` generates it. See also the [exit codes](verdicts.md#exit-codes).
 """
 
 

@@ -1,4 +1,4 @@
-"""What an implementation may return for a value of the spec (see `docs/how-to/drive.md`)."""
+"""What an implementation may return for a value of the spec (see `Drives`)."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ from support.documents.doc_examples import DOCS, code_blocks
 
 from modelcheck import CheckError
 from modelcheck.cli.main import run as mc
-from modelcheck.testing import DriveFailure, Recorder, UnreachedWarning
+from modelcheck.testing import Recorder, UnreachedWarning
 
 
 def queue(*deliveries, **options):
@@ -236,22 +236,6 @@ def test_the_page_on_the_recorder_shows_what_its_test_prints(load_example):
     with pytest.raises(AssertionError) as caught:
         load_example(page).test_orders_are_billed_once_and_in_order()
     assert code_blocks(page, "text")[0] in str(caught.value)
-
-
-@pytest.mark.thorough
-def test_only_refuses_catches_the_inbox_that_delivers_too_early(load_example, capsys):
-    page = DOCS / "how-to" / "drive.md"
-    example = load_example(page)
-    example.test_plain()
-    with pytest.raises(DriveFailure) as caught:
-        example.test_strict()
-    assert code_blocks(page, "text")[2:4] == [capsys.readouterr().out, f"{caught.value}\n"]
-
-
-@pytest.mark.thorough
-def test_refuses_passes_the_corrected_inbox(load_example):
-    page, guard = DOCS / "how-to" / "drive.md", "if n not in self.arrived"
-    load_example(page, guard, f"{guard} or n != self.delivered").test_strict()
 
 
 def test_destinations_that_record_nothing_have_lost_their_messages():
