@@ -156,7 +156,11 @@ class Claim:
     kind: str
     """The kind of claim, as in the JSON report."""
     verdict: Verdict
-    """One of the verdicts of a `CheckResult`."""
+    """One of the verdicts of a `CheckResult`.
+
+    If some step raises, the states after it are not searched, and this may still be `"holds"`. Test
+    the whole result too.
+    """
     reason: str | None = None
     """Why the claim is inconclusive."""
     binding: Map[str, Value] = field(default=Map())

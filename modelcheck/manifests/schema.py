@@ -30,7 +30,7 @@ class TopLevel(TypedDict, total=False):
     totalStates = 1146
     stateDepth = 10
     orbits = 80
-    holds = ["tc_consistent"]
+    holds = ["consistent"]
     covers = { all_committed = 10, all_aborted = 3 }
     untested = []
     vacuityChecked = true
@@ -84,7 +84,7 @@ class Holds(TypedDict, total=False):
     `parameters`, `mode` and those of a full model. This manifest is complete:
 
     ```toml
-    holds = ["tc_consistent"]
+    holds = ["consistent"]
     ```
     """
 
@@ -194,7 +194,7 @@ class Variants(TypedDict, total=False):
     totalStates = 1359
     stateDepth = 10
     orbits = 95
-    violated = { tc_consistent = 7 }
+    violated = { consistent = 7 }
     covers = { all_committed = 8, all_aborted = 3 }
     ```
 

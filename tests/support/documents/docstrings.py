@@ -66,7 +66,9 @@ def members(cls: type) -> Iterator[tuple[str, str]]:
 
 def bullet(name: str, text: str) -> str:
     """Return a list item, with later paragraphs indented so that they stay inside it."""
-    return f"- `{name}`: " + text.replace("\n", "\n    ").replace("\n    \n", "\n\n") + "\n"
+    # Without a blank line, MkDocs takes the next item for a part of an indented paragraph.
+    end = "\n\n" if "\n\n" in text else "\n"
+    return f"- `{name}`: " + text.replace("\n", "\n    ").replace("\n    \n", "\n\n") + end
 
 
 def section(subject, level: int = 2) -> str:
@@ -77,5 +79,5 @@ def section(subject, level: int = 2) -> str:
         parts.append(f"`{signature(node)}`\n")
     parts.append(f"{ast.get_docstring(node) or ''}\n")
     if isinstance(node, ast.ClassDef):
-        parts.append("".join(bullet(*member) for member in members(subject)))
+        parts.append("".join(bullet(*member) for member in members(subject)).rstrip() + "\n")
     return "\n".join(part for part in parts if part.strip())

@@ -9,7 +9,7 @@ import modelcheck as public
 from modelcheck import api, testing
 from modelcheck.api import classify_result, conform_result, errors, result, state
 from modelcheck.testing import plugin
-from support.documents.docstrings import definition, section, signature
+from support.documents.docstrings import bullet, definition, section, signature
 
 _HEAD: Final = """# Python API and pytest plugin
 
@@ -52,6 +52,5 @@ def _section(subject) -> str:
     text = section(subject, level=3)
     if subject is not testing.Recorder:  # the only class that users construct
         return text
-    heading, summary, rest = text.split("\n\n", 2)
     call = signature(definition(subject.__init__)).replace("__init__", subject.__name__)
-    return "\n\n".join([heading, f"`{call}`", summary, inspect.getdoc(subject.__init__), rest])
+    return text.replace("\n\n- `", f"\n\n{bullet(call, inspect.getdoc(subject.__init__))}- `", 1)
