@@ -14,6 +14,14 @@ If the module has a `LIMIT` too, that one keeps the short name. After
 
 A constant without `Final` that no function reads, such as one used only in a default or a bound, is
 listed under `parameters` in a JSON report only if it is set.
+
+For each model, the loader substitutes the values, keeps the source positions and executes the
+module again.  Sizes of sorts and bounds of types are evaluated at import time, so changing `N`
+later would not affect them.  The price is that a parameter must be a literal, and that the top
+level of a file must be cheap to execute (MC119).
+
+Rejected: a `Parameter(3)` object is not an `int` to type checkers, and sizes need its value at
+once.  Globals that are set before execution are overwritten by the module's own assignments.
 """
 
 from __future__ import annotations

@@ -28,6 +28,18 @@ The large size is about three times the declared one, plus seven.  A violation o
 any size withdraws all proofs.  The gate prints an evaluation error as a note, and fails if
 `evaluation` is listed as `proved`.  `run_to_rest` walks at the declared and the smallest size, and
 tests only the fair actions with fewer than 256 bindings.
+
+The sample has these limits, which neither `--time` nor `mc gate --cross-check all` lifts:
+
+- A step on which z3 returns unknown is not counted.
+- At the large size, timeouts are not taken.
+- Constructed states may not reach a branch behind a threshold above 1,000 (less in a large state),
+  a large sort or a process.
+- Where a claim is proved again without a declared bound, only the encoding that has the bound is
+  tested.
+
+Constructed states need not satisfy any invariant.  So an encoding must be exact in every state that
+its type invariant admits, or else call the step an error.
 """
 
 from __future__ import annotations

@@ -17,6 +17,16 @@ queries are unsatisfiable.  Had the search missed 2, the step from 1 would satis
 The constraints are accepted only if every one is `@constraint(within=True)`, and are otherwise
 ignored.  A claim that the search violates gets its trace; if that is `evaluation`, R proves
 nothing.
+
+R needs no templates, so it works for any spec that is small and has an encoding.  Lemmas are tried
+first, because they explain the protocol and may hold at other sizes.  Their budget is in processor
+time, so that a loaded machine finds the same proof.  Since a recheck searches again, a certificate
+needs no language of invariants.  In return, a change to the order of the variables or to the
+clauses invalidates the certificates of schema 5.
+
+Rejected: clauses that are learnt from counterexamples to induction.  In a trial they scaled further
+on regular models, but were slower on most small ones.  They over-approximate, so they do not notice
+a state that the search has lost.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""Find the statements that a finished search never ran; `finder.py` is the entry point.
+"""Find the statements that a finished search never ran.
+
+`finder.py` is the entry point.
 
 The note follows a finished search without violations. It names a handler once, without its call or
 the helpers that only it calls. JSON has every range in `never_ran`, and the HTML report marks them
