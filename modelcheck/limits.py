@@ -42,7 +42,10 @@ _GRACE_S: Final = 0.3
 _REPORT_GRACE_S: Final = 0.6
 """The minimum time allowed for building the result."""
 _FINISH_S: Final = 3.0
-"""The same, for the last evidence that a finished search needs."""
+"""The same, for the last evidence that a finished search needs.
+
+That is its covers, the default cross-check, and the replay of a violation in a new interpreter.
+"""
 _MEMORY_MARGIN_DIVISOR: Final = 8
 """Work after a limit may exceed the memory limit by one part in this many."""
 OVERTIME_S: Final = 30.0

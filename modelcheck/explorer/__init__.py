@@ -16,6 +16,7 @@ The trace is in the page's URL, so reloading loses nothing. The part after `#` a
 run, which has another port and token. After an edit of the spec, the steps that have become
 impossible stay in the URL until the trace changes, so they return if the edit is reverted. An
 invalid spec does not end the command: the page shows the diagnostic until the next save.
+Ctrl-C ends it with exit code 0.
 
 An action has a step for each binding of its parameters and each result of its `oneof` calls. Steps
 are listed 50 to a page, and the filter keeps those that contain every word. A disabled action is
