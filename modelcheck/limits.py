@@ -42,14 +42,23 @@ _GRACE_S: Final = 0.3
 _REPORT_GRACE_S: Final = 0.6
 """The minimum time allowed for building the result."""
 _FINISH_S: Final = 3.0
-"""The same, for the last evidence that a finished search needs."""
+"""The same, for the last evidence that a finished search needs.
+
+That is its covers, the default cross-check, and the replay of a violation in a new interpreter.
+"""
 _MEMORY_MARGIN_DIVISOR: Final = 8
 """Work after a limit may exceed the memory limit by one part in this many."""
 OVERTIME_S: Final = 30.0
 """How long after the time limit or Ctrl-C a violation may still be replayed."""
 
 ADVICE_ALLOWANCE: Final = 20_000_000
-"""The compiled steps that advice may take after any search: about a second."""
+"""The compiled steps that advice may take after any search: about a second.
+
+Advice gets a quarter of the search's steps on top. Steps are counted, not timed, so the report is
+the same on every machine. In CPython the allowance is 100,000 steps. If the fields share objects,
+that is divided by the number of objects in a state. The cross-check, covers, actions that are never
+taken and histories without events are not advice, and have no budget.
+"""
 _ADVICE_SHARE: Final = 0.25
 PYTHON_STEP_COST: Final = 200
 """A step in CPython counts as this many compiled ones."""
