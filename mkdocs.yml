@@ -13,6 +13,7 @@ hooks: [docs/hooks.py]
 watch: [specs]
 exclude_docs: |
   /*.py
+  /redirects.toml
   __pycache__/
   !.github/
 not_in_nav: |
@@ -32,71 +33,59 @@ markdown_extensions:
 # docs/hooks.py generates the README.md of a folder, and everything in protocols/ and repository/.
 nav:
   - Contents: index.md
-  - Tutorial:
+  - Start:
       - tutorial/installation.md
       - tutorial/tutorial.md
       - tutorial/processes.md
-  - How-to guides:
+  - Guides:
       - how-to/worked-example.md
-      - how-to/cookbook.md
       - how-to/faults.md
       - how-to/byzantine.md
-      - how-to/from-tla.md
-      - how-to/explore.md
       - how-to/counterexamples.md
-      - how-to/sweep.md
-      - how-to/mutate.md
       - how-to/large-models.md
-      - how-to/proofs.md
       - how-to/scale.md
-      - how-to/conformance.md
-      - how-to/classify-logs.md
-      - how-to/queues.md
-      - how-to/recorder.md
+      - how-to/proofs.md
       - how-to/real-code.md
       - how-to/drive.md
+      - how-to/classify-logs.md
+      - how-to/conformance.md
       - how-to/ci.md
-  - Language reference:
+      - how-to/from-tla.md
+      - explanation/soundness.md
+      - upgrading.md
+  - Language:
       - reference/language/summary.md
       - reference/language/specs.md
-      - reference/language/processes.md
-      - reference/language/types.md
-      - reference/language/claims.md
       - reference/language/liveness.md
-      - reference/language/refinement.md
+      - reference/language/processes.md
       - reference/language/components.md
+      - reference/language/not-compiled.md
       - reference/language/compiled-subset.md
-      - reference/language/python-tier.md
-      - reference/language/dump.md
+  - Library:
+      - reference/guarantees.md
+      - reference/guarantee-definitions.md
+      - reference/broadcast-layers.md
+      - reference/protocols.md
+      - reference/classification.md
+      - explanation/common-mistakes.md
   - Reference:
       - reference/commands.md
       - reference/verdicts.md
-      - reference/paths.md
       - reference/proofs.md
-      - reference/exit-codes.md
       - Error codes: errors/README.md
-      - reference/guarantees.md
-      - reference/layers.md
-      - reference/protocols.md
-      - reference/classification.md
       - reference/python.md
       - reference/manifests.md
-      - reference/reports.md
       - reference/json.md
       - reference/logs.md
+      - reference/logs-api.md
+      - reference/log-assumptions.md
       - reference/certificates.md
       - reference/store-format.md
-      - reference/tla.md
       - repository/CHANGELOG.md
-  - Explanation:
-      - explanation/soundness.md
-      - explanation/byzantine.md
-      - explanation/common-mistakes.md
   - Contributing:
       - repository/CONTRIBUTING.md
       - architecture.md
-      - contributing/algorithms.md
       - recipes.md
+      - contributing/algorithms.md
       - contributing/operations.md
-      - contributing/soundness-arguments.md
       - Decision records: decisions/README.md

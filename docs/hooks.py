@@ -3,6 +3,7 @@
 GitHub shows a page for a link to any file or folder. MkDocs has only the files of `docs/`, so the
 folders and the other files that the manual links to, directly or not, get a generated page.
 A link to a spec of the library leads to its page in `protocols/`, which links to the source.
+Each former page of `redirects.toml` gets an HTML file that leads to its new place.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
@@ -33,6 +35,12 @@ _LINK: Final = re.compile(
 )
 """Matches code as well, without a `target`, so that nothing in it is taken for a link."""
 _MERMAID: Final = re.compile(r"^```mermaid$.*?^```$", re.MULTILINE | re.DOTALL)
+_REDIRECT: Final = """<!doctype html>
+<meta charset="utf-8">
+<title>Moved</title>
+<meta http-equiv="refresh" content="0; url={url}">
+<a href="{url}">This page has moved.</a>
+"""
 _DIAGRAMS: Final = {
     ROOT / "reports/counterexample.md": (
         "![Two agreements cross, and the receivers deliver in different orders]"
@@ -54,6 +62,9 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
         name = f"`{path.relative_to(ROOT).as_posix()}`"
         linked = text.replace(f"from {name}.", f"from [{name}](../{_site_uri(path)}).")
         files.append(File.generated(config, _protocol_uri(path), content=linked))
+    for old, new in tomllib.loads((DOCS / "redirects.toml").read_text("utf-8")).items():
+        pending.append(ROOT / new)
+        files.append(_redirect(config, Path(old), ROOT / new))
     seen: set[Path] = set()
     while pending:
         path = pending.pop()
@@ -85,6 +96,12 @@ def on_post_build(config: MkDocsConfig) -> None:
     index = json.loads(path.read_bytes())
     index["docs"] = [each for each in index["docs"] if not each["location"].startswith(_UNSEARCHED)]
     path.write_text(json.dumps(index), encoding="utf-8")
+
+
+def _redirect(config: MkDocsConfig, old: Path, target: Path) -> File:
+    url = Path(os.path.relpath(_site_uri(target), old.parent)).with_suffix(".html").as_posix()
+    uri = old.with_suffix(".html").as_posix()
+    return File.generated(config, uri, content=_REDIRECT.format(url=url))
 
 
 def _unescape_bars(code: re.Match[str]) -> str:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -19,9 +21,13 @@ def run_module(*words: str | Path) -> None:
 
 
 @pytest.mark.thorough
-def test_the_manual_builds_without_a_warning(tmp_path: Path) -> None:
+def test_the_manual_builds_without_a_warning_and_redirects_its_former_pages(tmp_path: Path) -> None:
     pytest.importorskip("mkdocs")
     run_module("mkdocs", "build", "--strict", "--site-dir", tmp_path)
+    for old in tomllib.loads((ROOT / "docs/redirects.toml").read_text("utf-8")):
+        page = (tmp_path / old).with_suffix(".html")
+        (url,) = re.findall(r'content="0; url=(.*)"', page.read_text("utf-8"))
+        assert "<h1" in (page.parent / url).read_text("utf-8"), old
 
 
 @pytest.mark.mostly_thorough
