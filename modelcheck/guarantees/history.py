@@ -77,10 +77,12 @@ class History(Component):
     or a component may have several, and a subclass may add one.  Only type checkers need the
     annotation.
 
-    Messages and values must be immutable, and may depend on the spec's ghosts.  An event of an
-    unknown process is an evaluation error.  A history stores only what its promises need, and keeps
-    symmetry reduction.  So a method for lemmas is an evaluation error without one of the promises
-    that it needs.  These methods mean the same in `mc check` and in a proof.
+    A history's fields are ghosts, so an event may depend on the spec's ghosts.  Messages and values
+    must be immutable.  An event of an unknown process is an evaluation error.
+
+    A history keeps symmetry reduction, and stores only what its promises need.  So a method for
+    lemmas is an evaluation error without one of the promises that it needs.  These methods mean the
+    same in `mc check` and in a proof.
 
     **Invariants and liveness.**  The "eventually" guarantees are temporal claims, which need
     fairness.  A `..._when_quiet` promise is the safety half of one: once `is_quiet()` is true,

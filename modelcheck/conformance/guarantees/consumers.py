@@ -110,6 +110,9 @@ def admit_sources(files: Sequence[LogFile], extractor: Extractor, request: Class
 
     A source that prints only other text, as a database's container does, is no process.  Nor is a
     file of the folder that is not read as a log.
+
+    The warning stops `--strict`, and leaves out Python files.  `--exclude` never removes a source
+    that has events.  The lines of an excluded source need no `--allow skipped-lines`.
     """
     idle = dict.fromkeys(extractor.authors, "")
     idle |= {name: line for file in files for name, line in file.sources.items()}

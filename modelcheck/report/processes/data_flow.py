@@ -7,6 +7,9 @@ For a safety claim, the diagram shows the relevant reads that another process ov
 lost update. It also shows the values from which the last step computes its result, or that it reads
 before it raises.
 
+If the spec is not compiled, only the action's own leading guards and assignments are analysed, so
+the reads may be incomplete.
+
 Algorithm: dynamic slicing.
 
 Source: Korel and Laski, "Dynamic program slicing", 1988.

@@ -10,7 +10,7 @@ field, which splits itself into a tree, and `advice.py` reads those trees. If a 
 
 A collection of several *kinds* of record, such as the message types in a network, is split by kind
 first: `network[Vote]` is the network with only its votes, and `network[Vote].term` pools their
-terms.
+terms. A dict whose order matters may appear as a list of pairs, in which `[1]` is the value.
 
 Each part keeps only distinct values, so a value that many states share is split once. With each
 value it keeps the least search depth at which it occurs, from which `_is_growing` guesses whether
