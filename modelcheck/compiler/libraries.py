@@ -5,9 +5,10 @@ to rewrite it.  That is useless advice for a spec that drives, say, `cachetools.
 author wants to check that code unchanged.  `tiers.py` calls `uncompiled_libraries` to name it
 instead.
 
-`ModuleOrigin.gets_rewrite_hints` guesses whether a user's module is written for the compiler.  Any
-other module outside the standard library counts as a library.  The guess may affect only messages,
-never the engine or a verdict.
+`ModuleOrigin.gets_rewrite_hints` guesses whether a user's module is written for the compiler.  It
+is if it is not installed and imports `modelcheck` or a sort, or if it is a single file beside the
+spec and has a type annotation.  Any other module outside the standard library counts as a library.
+The guess may affect only messages, never the engine or a verdict.
 
 The short note has no rewrites and no slow modes.  JSON still has those, and `--engine native` lists
 what is not compiled.  The note is given in full if a line of the user's own looks like a mistake.

@@ -59,8 +59,9 @@ class SlowMode(Enum):
     )
     """A mutable object in two places, such as a field and a local at a `yield`.
 
-    The state is expanded again for each way of sharing.  A subclass of a frozen dataclass needs its
-    own decorator.
+    The state is expanded again for each way of sharing, and each counts towards the 1,000 states
+    after which the note appears.  A step that uses one of those fields reads them all.  A subclass
+    of a frozen dataclass needs its own decorator.
     """
     MIRRORS = "a dict takes the order of a set, so later steps run twice", "loop over `sorted(...)`"
     """A dict that is filled from a set, and whose order is observed."""

@@ -7,6 +7,9 @@
                                     __control__.probe("else")
     require(c)                  require(__control__.probe("guard") or c)
 
+The branches are the arms of `if`, `match`, `except` and conditional expressions, the operands of
+`and` and `or`, and the bodies of loops.
+
 A probe returns `None`.  Comprehensions and lambdas get none: they are the inner loops of claims,
 and the expansion of a process leaves them as they are.
 """

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Generic, Literal, NamedTuple, NewType, TypedDict, TypeVar
-from modelcheck import Map, Spec, Symmetric, action, fail, least, one, oneof
+from modelcheck import Map, Spec, Symmetric, action, fail, least, one, oneof, require
 """
 CLASSES: Final = """\
 class Node(Symmetric, size=2): ...
@@ -122,6 +122,10 @@ _STATEMENTS: Final = (
         "Loops may have `break`, `continue` and `else`. A collection, a number or an optional "
         "value may be a condition.",
         "while self.log:\n if self.log.pop(): break\nelse:\n assert self.n",
+    ),
+    Case(
+        "`is` may test for `None`, a Boolean or an enum member.",
+        "if self.votes.get(0) is None or (self.n > 0) is True: raise ValueError",
     ),
     Case(
         "`match` takes records, tuples, lists, dicts, enums, strings, `None` and integers, with "
@@ -236,6 +240,12 @@ _COLLECTIONS: Final = (
         "self.n = (Counter(self.log) + Counter(self.seen) - Counter([1]))[0]",
     ),
     Case(
+        "A `Map` has `|`, `get`, `keys`, `values`, `items` and `copy`. An item of a dict is a "
+        "`tuple`, if its value is immutable.",
+        "table = Map({0: self.n}) | Map({1: 2})\nself.n = table.copy().get(0, 1)\n"
+        "self.seen = set(table.keys()) | set(table.values()) | {max(table.items())[1]}",
+    ),
+    Case(
         "`union` and the like need at least one argument. `set().union(*sets)` and "
         "`set.intersection(*sets)` compile too.",
         "self.seen = self.seen.union(<<|{2}>>)",
@@ -266,7 +276,10 @@ _COLLECTIONS: Final = (
         "`combinations`, `permutations` and `product` need a constant length.",
         "self.n = len(list(itertools.combinations(self.log, <<self.n|2>>)))",
     ),
-    Case("`bisect` takes no keyword arguments.", "bisect.insort(self.log, 1<<, lo=1|>>)"),
+    Case(
+        "`bisect` and `insort` compile like their `_right` forms. None takes keyword arguments.",
+        "bisect.insort(self.log, 1<<, lo=1|>>)",
+    ),
     Case(
         "A function argument such as `key=` is a lambda, a helper, a builtin, or a getter or "
         "operator from `operator`.",
@@ -298,7 +311,15 @@ _RECORDS: Final = (
         "pair = (1, <<'a'|2>>)\nself.n = pair[self.n]",
     ),
     Case(
-        "One collection may hold tuples of several lengths.",
+        "Tuples with optional items may be compared by `<`. A fixed tuple converts to "
+        "`tuple[T, ...]`, which has `count` and `index`.",
+        "if (0, self.votes.get(0)) < (1, self.votes.get(1)): self.path = (1, 2)\n"
+        "self.n = self.path.count(1) + self.path.index(1)",
+        fields="path: tuple[int, ...] = (1,)",
+    ),
+    Case(
+        "One collection may hold tuples of several lengths. An operation that does not fit the "
+        "value is an evaluation error.",
         "message = oneof([('ping',), ('ack', 1)])\nif len(message) == 2: self.n = message[1]",
     ),
     Case(
@@ -402,7 +423,13 @@ _HELPERS: Final = (
         "def drain(log):\n while log:\n  yield log.pop()",
     ),
     Case(
-        "A helper may have `*args` or `**kwargs`, unless it assigns to that parameter.",
+        "A helper may have keyword-only and positional-only parameters.",
+        "self.n = scaled(self.n, by=2)",
+        "def scaled(n, /, *, by): return n * by",
+    ),
+    Case(
+        "A helper may have `*args` or `**kwargs`, and may forward them, unless it assigns to that "
+        "parameter.",
         "self.n = total(1, self.n)",
         "def total(*items):\n <<items = items[1:]|pass>>\n return sum(items)",
     ),
@@ -430,6 +457,20 @@ _INFERENCE: Final = (
         "not compile or fit is ignored, unless it has bounds or a `Literal`.",
         "self.n = count(self.log) + count(self.seen)",
         "def count(items: Iterator[int]): return sum(1 for item in items)",
+    ),
+    Case(
+        "An action's parameter without an annotation gets its type from the collection in its "
+        "guard.",
+        "pass",
+        fields="@action\ndef drop(self, item):\n require(item in self.seen)\n"
+        " self.seen.remove(item)",
+    ),
+    Case(
+        "An attribute takes its `maxlen`, default factory or order from the value that it is "
+        "constructed with.",
+        "self.peer.retries[0] += 1",
+        "class Peer:\n def __init__(self): self.retries: dict[int, int] = defaultdict(int)",
+        "peer: Peer = Peer()",
     ),
     Case(
         "The default of `get` may be an empty collection of another class, if the result is only "
@@ -468,8 +509,8 @@ _ORDER: Final = (
         "for target, message in out: self.links[target].append(message)",
     ),
     Case(
-        "The keys of `sorted`, `min` and `max` must not tie. A key cannot tie if it holds the "
-        "whole item, its negation, or an enum's value.",
+        "Over a set or a dict, the keys of `sorted`, `min` and `max` must not tie. A key cannot "
+        "tie if it holds the whole item, its negation, or an enum's value.",
         "self.log = sorted(self.seen, key=lambda i: <<i % 2|(i % 2, i)>>)",
     ),
     Case(
