@@ -277,7 +277,7 @@ _COLLECTIONS: Final = (
         "self.n = len(list(itertools.combinations(self.log, <<self.n|2>>)))",
     ),
     Case(
-        "`bisect` and `insort` compile like their `_right` forms. None takes keyword arguments.",
+        "`bisect` and `insort` compile like their `_right` forms. Keywords do not compile.",
         "bisect.insort(self.log, 1<<, lo=1|>>)",
     ),
     Case(
@@ -461,7 +461,7 @@ _INFERENCE: Final = (
     Case(
         "An action's parameter without an annotation gets its type from the collection in its "
         "guard.",
-        "pass",
+        "self.seen.add(2)",
         fields="@action\ndef drop(self, item):\n require(item in self.seen)\n"
         " self.seen.remove(item)",
     ),
