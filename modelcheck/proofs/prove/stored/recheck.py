@@ -254,7 +254,7 @@ def recheck_certificate(
         scope = declared_scope(prepared, certificate.unknowns)
         return RecheckResult(certificate, (), 0, undecided, scope=scope)
     except Misspeculation:
-        difference = "a step that is not compiled"
+        difference = "an assumption of the compiler"
     except certificate_obligations.InvalidCertificateError as error:
         difference = f"the induction of {error}"
     except (InvalidLemmaError, ConfigError) as error:
