@@ -86,7 +86,7 @@ class ConformResult:
         """Summarise the verdict in one line."""
         if len(self.logs) > 1:
             return f"<{self.spec}: {totals_text([result.verdict for result in self._results])}>"
-        log = self.logs[0]
+        log = self.logs[0]  # pyright: ignore[reportGeneralTypeIssues]
         detail = f"{log.path}:{log.line}" if log.verdict == "differs" and log.path else log.reason
         return f"<{self.spec}: {self.verdict}{f' ({detail})' if detail else ''}>"
 

@@ -52,8 +52,8 @@ def record_styles(executed: ExecutedModule) -> tuple[tuple[str, RecordStyle], ..
         if is_a(member, type) and member.__module__ == namespace.get("__name__")
     }.values()
     # A value has only the name of its class, so two classes of one name cannot be told apart.
-    counts = Counter(cls.__name__ for cls in classes)
-    return tuple((cls.__name__, _style(cls)) for cls in classes if counts[cls.__name__] == 1)
+    counts = Counter(cls.__name__ for cls in classes)  # pyright: ignore[reportAttributeAccessIssue]
+    return tuple((cls.__name__, _style(cls)) for cls in classes if counts[cls.__name__] == 1)  # pyright: ignore[reportAttributeAccessIssue]
 
 
 def _style(cls: Any) -> RecordStyle:  # noqa: ANN401  # any class

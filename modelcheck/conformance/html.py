@@ -207,7 +207,7 @@ class _Projection:
 
     def __init__(self, show: ObjectFormatter, focus: Collection[PyObject]) -> None:
         self._show = show
-        self._focus = {element for element in focus if len(class_of(element)) > MAX_SHOWN_ITEMS}
+        self._focus = {element for element in focus if len(class_of(element)) > MAX_SHOWN_ITEMS}  # pyright: ignore[reportArgumentType]
         self.small_sorts: dict[str, tuple[Atom, ...]] = {}
         """The elements of the small sorts and enums that have been met."""
 

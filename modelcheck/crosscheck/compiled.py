@@ -129,7 +129,7 @@ class CodeChecker:
 def describe_hits(*, engine: bool) -> tuple[str, str]:
     """Return the engine's and CPython's side of a claim on which they differ."""
     words = "violated or reached", "neither violated nor reached"
-    return words if engine else words[::-1]
+    return words if engine else words[::-1]  # pyright: ignore[reportReturnType]
 
 
 def _shuffled(classes: Sequence[Sequence[int]], random: Random) -> tuple[int, ...]:

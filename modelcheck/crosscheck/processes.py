@@ -261,7 +261,7 @@ class LiveProcess:
 def _running_instance(handle: PyObject, identifier: tuple[object, ...]) -> LiveProcess:
     instance = handle.get(*identifier) if identifier else handle
     require(instance is not None and not instance.has_ended)
-    return instance
+    return instance  # pyright: ignore[reportReturnType]
 
 
 class LiveProcesses:

@@ -148,7 +148,7 @@ class Hooks:
         if positions is None or not (self.is_active or function is list or function is tuple):
             return function
         if function.__name__ == "pop":
-            members = function.__self__
+            members = function.__self__  # pyright: ignore[reportAttributeAccessIssue]
             if class_of(members) is not set or not members:
                 return function
             first = next(iter(self.ordered(members)))

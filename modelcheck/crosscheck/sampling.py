@@ -423,7 +423,7 @@ class Sampler:
             is_stuck = len(pending) == before
             if is_stuck or all(self.branches[branch] for branch in pending):
                 break
-        return walks
+        return walks  # pyright: ignore[reportPossiblyUnboundVariable]
 
     def _walk_beyond(self, walk: Walk) -> None:
         """Go on with the process that has moved, and let other steps come between its own."""

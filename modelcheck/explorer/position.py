@@ -77,7 +77,7 @@ class SteppedModel:
         spec = prepare_again(self.spec, restarted(self.spec.loaded.options, error))
         model = spec_model(spec.program)
         with model.activate():
-            [*model.initial_transitions()]  # If this rejects the spec, the positions stay valid.
+            [*model.initial_transitions()]  # pyright: ignore[reportUnusedExpression]  # If this rejects the spec, the positions stay valid.
         self.spec, self.model = spec, model
         for name in ("valuator", "recorder"):
             vars(self).pop(name, None)

@@ -210,7 +210,7 @@ class _Policy(NamedTuple):
         lengths = {length for _, length in self.expected.violated}
         if result.statistics.distinct >= self.large_states:
             lengths.discard(LOOP)  # Without a violation, `--write` seeks no lasso from here on.
-        return all(_is_past(result, length) for length in lengths)
+        return all(_is_past(result, length) for length in lengths)  # pyright: ignore[reportArgumentType]
 
 
 def _is_past(result: Result, length: TraceLength | None) -> bool:

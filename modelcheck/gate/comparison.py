@@ -297,7 +297,7 @@ class _Comparison:
             yield from self._holds_mismatches(expected.holds, violated)
         exempt = expected.exempt.union(expected.holds or ()).difference(declared)
         reported = {name: length for name, length in violated.items() if name not in exempt}
-        yield from self.length_mismatches("violated", expected.violated, reported)
+        yield from self.length_mismatches("violated", expected.violated, reported)  # pyright: ignore[reportArgumentType]
         if expected.has_covers:
             yield from self.length_mismatches("covers", expected.covers, result.cover_depths)
         yield from self._unreachable_mismatches()

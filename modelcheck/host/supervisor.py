@@ -478,7 +478,7 @@ def _spawn(
         options |= {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
     # With -P, no file in the working directory shadows a standard module.
     command = [python, "-P", "-c", _BOOTSTRAP, str(handle)]
-    return subprocess.Popen(command, **options)  # noqa: S603  # our own code
+    return subprocess.Popen(command, **options)  # pyright: ignore[reportReturnType]  # noqa: S603  # our own code
 
 
 def without_launcher(

@@ -341,7 +341,7 @@ class Module(Located):
         kinds: dict[str, FairKind] = {
             action.name: action.fair for action in self.actions if action.fair is not None
         }
-        return kinds | {method.name: method.kind for method in self.fair}
+        return kinds | {method.name: method.kind for method in self.fair}  # pyright: ignore[reportReturnType]
 
     def timeouts(self) -> frozenset[str]:
         """Return the names of the timeout actions."""

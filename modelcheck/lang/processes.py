@@ -114,7 +114,7 @@ def process(
     cancels: int = 0,
     crashes: int = 0,
     restarts: int = 0,
-) -> Callable[[Callable[[_S, _I], Steps]], ProcessFamily[_I]]: ...
+) -> Callable[[Callable[[_S, _I], Steps]], ProcessFamily[_I]]: ...  # pyright: ignore[reportInvalidTypeVarUse]
 @overload
 def process(method: Callable[[_S], Steps], /) -> ProcessHandle: ...
 @overload
@@ -125,7 +125,7 @@ def process(
     cancels: int = 0,
     crashes: int = 0,
     restarts: int = 0,
-) -> Callable[[Callable[[_S], Steps]], ProcessHandle]: ...
+) -> Callable[[Callable[[_S], Steps]], ProcessHandle]: ...  # pyright: ignore[reportInvalidTypeVarUse]
 def process(
     argument: Any = None,
     /,
@@ -153,11 +153,11 @@ def process(
     call is a whole statement.
     """
     if callable(argument) and not isinstance(argument, type):
-        return ProcessHandle(argument, None, fair, unfair)
+        return ProcessHandle(argument, None, fair, unfair)  # pyright: ignore[reportArgumentType]
     kind = ProcessHandle if argument is None else ProcessFamily
 
     def decorate(method: Callable[..., Steps]) -> ProcessDefinition:
-        return kind(method, argument, fair, unfair, cancels, crashes, restarts)
+        return kind(method, argument, fair, unfair, cancels, crashes, restarts)  # pyright: ignore[reportArgumentType]
 
     return decorate
 
@@ -361,7 +361,7 @@ def element_type(items: Iterable[object], declared: object = Any) -> object:
         raise TypeError(message)
     listed = [*items[:1], *items[-1:]] if isinstance(items, range) else [*items]
     for item in listed:
-        if declared is not Any and isinstance(declared, type) and not isinstance(item, declared):
+        if declared is not Any and isinstance(declared, type) and not isinstance(item, declared):  # pyright: ignore[reportArgumentType]
             message = f"the identifier {item!r} is not a `{declared.__name__}`"
             raise TypeError(message)
     numbers = [item for item in listed if type(item) is int]

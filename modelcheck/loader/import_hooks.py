@@ -257,7 +257,7 @@ def _execute_and_check_builtins(code: CodeType, module: ModuleType) -> None:
         if os.getpid() != pid:  # The module forked; only the original process reports.
             os._exit(0)
         modified = live.copy()
-        live.update(original)
+        live.update(original)  # pyright: ignore[reportAttributeAccessIssue]
     for name, value in original.items():
         if modified.get(name) is not value and callable(value):
             raise ReplacedBuiltin(name)

@@ -152,6 +152,6 @@ def _replace_modules(old: Mapping[str, ModuleType], new: Mapping[str, ModuleType
 def bind_component_packages(modules: Mapping[str, ModuleType]) -> None:
     """Make `modelcheck.components` and the like the packages in `modules`, or else unbound."""
     for attribute, name in _COMPONENT_NAMES.items():
-        vars(modelcheck).pop(attribute, None)
+        vars(modelcheck).pop(attribute, None)  # pyright: ignore[reportAttributeAccessIssue]
         if name in modules:
             setattr(modelcheck, attribute, modules[name])

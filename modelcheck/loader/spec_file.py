@@ -194,7 +194,7 @@ class LoadedFile(Memoisable):
             names = ", ".join(f"`{spec.name}`" for spec in specs)
             hint = f"this needs one spec: name it, as in `{self.path}::{specs[0].name}`"
             raise SpecError(SeveralSpecs(self.path, names, hint, span=specs[1].span))
-        return specs[0]
+        return specs[0]  # pyright: ignore[reportGeneralTypeIssues]
 
     def get_spec(self, name: str) -> SpecClass:
         """Return the spec or variant `name`.

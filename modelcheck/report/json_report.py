@@ -143,7 +143,7 @@ def _scope_json(scope: verdicts.Scope | None) -> dict[str, Json]:
 
 def _untested_json(untested: VacuousPass, outcome: Outcome) -> Json:
     entry, trace = vacuity_json(untested, outcome.module, outcome.sources), vacuity_trace(untested)
-    return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}
+    return entry if trace is None else entry | {"trace": trace_json(trace, outcome.module)}  # pyright: ignore[reportReturnType]
 
 
 def _action_counts_json(counts: Iterable[verdicts.ActionCount], module: Module) -> list[Json]:

@@ -488,7 +488,7 @@ class _CrossCheck:
             visited = None if stored is None else VisitedView(stored, engine, code, result)
             expected = _verdicts(result, selected, is_exhaustive=visited is not None)
             checker = lockstep.CrossChecker(self._live, engine, code, expected)
-            sampler = Sampler(checker, visited, on_step)
+            sampler = Sampler(checker, visited, on_step)  # pyright: ignore[reportArgumentType]
             has_probes = native is not None or searched.system.branch_witnesses() is not None
             try:
                 finding = sampler.run(budget, counts.generated)

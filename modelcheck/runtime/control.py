@@ -338,7 +338,7 @@ def _are_tie_free(values: Iterable[PyObject]) -> bool:
     """Return whether the values are totally ordered, and cannot be told from equal ones."""
     for value in values:
         is_atom = type(value) is int or type(value) is str or is_a(value, Sort)
-        if not (is_atom or (is_a(value, tuple) and _are_tie_free(value))):
+        if not (is_atom or (is_a(value, tuple) and _are_tie_free(value))):  # pyright: ignore[reportArgumentType]
             return False
     return True
 

@@ -94,7 +94,7 @@ def caught(
         return ()
     elif (observer := exception_observer.get()) and isinstance(error, classes):
         frame = sys._getframe(1)  # noqa: SLF001  # the documented name
-        observer.catch(error, frame, handler, variable)
+        observer.catch(error, frame, handler, variable)  # pyright: ignore[reportArgumentType]
     return classes
 
 

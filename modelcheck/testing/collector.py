@@ -407,7 +407,7 @@ class SpecTest(pytest.Item):
         **node: Any,  # noqa: ANN401  # as in pytest
     ) -> None:
         """Store what to test; `node` is passed on to pytest."""
-        super().__init__(**node)  # pyright: ignore[reportUnknownMemberType]  # untyped in pytest
+        super().__init__(**node)
         self.search = search
         self.line = line
         self.spec = spec

@@ -115,4 +115,4 @@ def _collect_if_spec(path: Path, parent: pytest.Collector) -> SpecFile | None:
 
     if not is_spec_file(path):
         return None
-    return SpecFile.from_parent(parent, path=path)  # pyright: ignore[reportUnknownMemberType]  # untyped in pytest
+    return SpecFile.from_parent(parent, path=path)

@@ -184,7 +184,7 @@ def _symmetry_permutations(sort: SortType, context: ExportContext) -> syntax.Ter
                 if len({value for _, value in items}) > 1:
                     permuted = syntax.apply_function(constant, syntax.apply_function(p, x))
                     tests.append(for_all_elements(permuted, syntax.apply_function(constant, x)))
-            case value if value != members and _mentions_sort(value, sort):
+            case value if value != members and _mentions_sort(value, sort):  # pyright: ignore[reportUnnecessaryComparison]
                 # Any other use of an element leaves only the identity, which is always sound.
                 tests.append(for_all_elements(syntax.apply_function(p, x), x))
             case _:

@@ -418,7 +418,7 @@ class _ActionProber:
         with suppress(Exception):  # as in `_disabling_error`
             instance = self._system.instances.instance_over(self._state)
             values = self._parameters[0].candidates(ANY, instance, ())
-        is_plain = len({*map(type, values)}) == 1 and isinstance(values[0], Enum | str | int)
+        is_plain = len({*map(type, values)}) == 1 and isinstance(values[0], Enum | str | int)  # pyright: ignore[reportGeneralTypeIssues]
         return values if is_plain else ()
 
     def _group(

@@ -81,7 +81,7 @@ class ObjectFormatter:
 
         def distance(member: PyObject) -> tuple[bool, int, str]:
             shared = named.intersection(elements_of(member))
-            rarity = sum(len(class_of(element)) for element in shared)
+            rarity = sum(len(class_of(element)) for element in shared)  # pyright: ignore[reportArgumentType]
             return class_of(member) is not cls, -rarity, self(member)
 
         nearest = map(self, nsmallest(_MAX_SIMILAR, container, key=distance))

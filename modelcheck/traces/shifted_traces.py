@@ -211,7 +211,7 @@ class NormalisedProgram:
                     step = model.to_step(transition)
                     converted, after = self._real_step(steps[-1] if steps else None, step, base)
                     if (converted.arguments, converted.state) == (real.arguments, real.state):
-                        state, base = cast("PyObject", transition.target), after
+                        state, base = cast("PyObject", transition.target), after  # pyright: ignore[reportUnnecessaryCast]
                         steps.append(step)
                         break
                 else:

@@ -257,7 +257,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             return shape, state
         if self.is_precise:
             moved = {path: _moved_level(level, path, site) for path, level in shape.items()}
-        elif _has_repeats(state[root].shape) or _read_only_roots(regions):
+        elif _has_repeats(state[root].shape) or _read_only_roots(regions):  # pyright: ignore[reportArgumentType]
             return shape, state
         else:
             # Its origin is forgotten, so the origin must not share it with another field.

@@ -312,7 +312,7 @@ def _is_behind(write: Assign, written: KeyPlace, later: Expr, own: _OwnKey | Non
     if later in is_passed:  # These say nothing about the keys of a dict.
         return is_passed[later] and not has_distinct_places(container)
     return (
-        is_own and _as_sum(later) == (own.variable, 0) and has_distinct_places(container, own.keys)
+        is_own and _as_sum(later) == (own.variable, 0) and has_distinct_places(container, own.keys)  # pyright: ignore[reportOptionalMemberAccess]
     )
 
 

@@ -118,7 +118,7 @@ def lower_block(nodes: list[ast.stmt], scope: Scope) -> Block:
         ):
             break  # an omitted handler may reach the rest
         is_final_if = not is_reachable and isinstance(node, ast.If)
-        if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:
+        if is_final_if and control_flow.fold_condition(node.test, scope) is not node.test:  # pyright: ignore[reportAttributeAccessIssue]
             break  # with other constructor arguments, the rest is reachable
     return tuple(statements), is_reachable
 

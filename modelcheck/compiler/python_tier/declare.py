@@ -364,7 +364,7 @@ def _as_error(diagnostic: Diagnostic) -> Diagnostic:
 def _parameter_type(hint: TypeHint) -> Type:
     cls = hint.cls
     is_sort = issubclass(cls, Sort) and len(cls) > 0
-    return SortType(cls.__name__, len(cls), issubclass(cls, Symmetric)) if is_sort else OPAQUE
+    return SortType(cls.__name__, len(cls), issubclass(cls, Symmetric)) if is_sort else OPAQUE  # pyright: ignore[reportArgumentType]
 
 
 def _compile_domain(method: Method, argument: ast.arg, collection: ast.expr) -> PyObject:

@@ -124,7 +124,7 @@ class _Scope(NamedTuple):
 
 
 def _unknown_locals(code: CodeType) -> dict[str, object]:
-    return dict.fromkeys(code.co_varnames + code.co_cellvars + code.co_freevars)
+    return dict.fromkeys(code.co_varnames + code.co_cellvars + code.co_freevars)  # pyright: ignore[reportReturnType]
 
 
 def is_only_logged(

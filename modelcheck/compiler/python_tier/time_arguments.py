@@ -135,7 +135,7 @@ def _returns_number(callee: object, call: ast.Call) -> bool:
         return len(call.args) > 1 and not call.keywords
     if isinstance(callee, BuiltinFunctionType):
         return callee.__name__ in _NUMERIC
-    return callee in (int, float)
+    return callee in (int, float)  # pyright: ignore[reportUnnecessaryContains]
 
 
 def _reevaluate(node: ast.expr, scope: dict[str, object]) -> object:

@@ -53,7 +53,7 @@ def is_value_of_locals(expr: Expr) -> bool:
         | ex.Arith
         | ex.Negate
     )
-    return all(isinstance(node, kinds) and not is_mutable_inside(node.type) for node in walk(expr))
+    return all(isinstance(node, kinds) and not is_mutable_inside(node.type) for node in walk(expr))  # pyright: ignore[reportAttributeAccessIssue]
 
 
 def replace_nodes(expr: Expr, replacements: Mapping[Expr, Expr]) -> Expr:

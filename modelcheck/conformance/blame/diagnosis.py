@@ -368,7 +368,7 @@ class Frontier:
 
 def _weight(named: set[PyObject], arguments: Arguments) -> int:
     """Score the elements that the arguments share with an event; those of large sorts say more."""
-    return sum(len(class_of(element)) for element in named.intersection(elements_of(arguments)))
+    return sum(len(class_of(element)) for element in named.intersection(elements_of(arguments)))  # pyright: ignore[reportArgumentType]
 
 
 def _relaxations(value: PyObject) -> Iterator[PyObject]:

@@ -104,7 +104,7 @@ class Investigation:
         moves, blamed = self.result.moves, self.blame.blamed
         event, named = blamed.event, event_elements(blamed.event)
         own = next({*chain} for chain in self.problem.chains if event in chain)
-        rare = {element for element in named if len(class_of(element)) > MAX_SHOWN_ITEMS}
+        rare = {element for element in named if len(class_of(element)) > MAX_SHOWN_ITEMS}  # pyright: ignore[reportArgumentType]
         related = (
             count
             for count in range(len(moves), 0, -1)

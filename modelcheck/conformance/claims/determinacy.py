@@ -79,7 +79,7 @@ class Determinacy:
                 continue
             if action is None or len(event.patterns) > 1:
                 return False
-            pairs = zip(event.patterns[0].arguments, arguments, strict=True)
+            pairs = zip(event.patterns[0].arguments, arguments, strict=True)  # pyright: ignore[reportGeneralTypeIssues]
             if not is_fixed(action, tuple(logged == actual for logged, actual in pairs)):
                 return False
         return True

@@ -479,7 +479,8 @@ class _Broadcast(Judge):
                                 common[process, other].append(event)
             # Sort, since the order of a set of destinations must not select the witness.
             pairs = (
-                (common[pair], common.get(pair[::-1], [])) for pair in sorted(common, key=repr)
+                (common[pair], common.get((pair[1], pair[0]), []))
+                for pair in sorted(common, key=repr)
             )
         else:  # Prefixes of one sequence are prefixes of each other.
             longest = max(sequences.values(), key=len, default=[])

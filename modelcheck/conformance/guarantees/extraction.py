@@ -563,8 +563,8 @@ def _destinations(entry: Entry, logged: object) -> frozenset[str] | None:
         return None
     if isinstance(names, str | int) and str(logged)[:1] not in "[({":
         return frozenset(name.strip() for name in str(logged).split(","))
-    if type(names) in {list, tuple, set, frozenset} and {str, int, Text} >= {*map(type, names)}:
-        return frozenset(map(str, names))
+    if type(names) in {list, tuple, set, frozenset} and {str, int, Text} >= {*map(type, names)}:  # pyright: ignore[reportArgumentType]
+        return frozenset(map(str, names))  # pyright: ignore[reportArgumentType]
     raise wrong_value(entry, "to", errors.value_excerpt(logged), "a JSON array of processes")
 
 

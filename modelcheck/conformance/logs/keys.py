@@ -75,7 +75,7 @@ def flatten(record: Record, keys: LogKeys) -> Record:
     """Return the record with its nested arguments, and the values that `keys` name, at the top."""
     flat = record
     if "record" in record and "text" in record:
-        match record["record"]:  # loguru, with `serialize=True`
+        match record["record"]:  # pyright: ignore[reportMatchNotExhaustive]  # loguru, with `serialize=True`
             case {"extra": dict(extra), "message": message, "time": {"repr": time}}:
                 flat = {**extra, "record.message": message, "record.time": time}
                 level = find_key(record, "record.level.name")

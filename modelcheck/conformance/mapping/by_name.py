@@ -332,8 +332,8 @@ def named_values(
             return values
         if is_jepsen and len(targets) == 1:
             return values | {targets[0]: given}
-        if type(given) in {list, tuple} and len(given) == len(targets):
-            return values | dict(zip(targets, given, strict=True))
+        if type(given) in {list, tuple} and len(given) == len(targets):  # pyright: ignore[reportArgumentType]
+            return values | dict(zip(targets, given, strict=True))  # pyright: ignore[reportArgumentType, reportCallIssue, reportReturnType]
     expected = f"an array of {', '.join(others)}" if others else "absent"
     advice = "declare one parameter for each logged argument"
     problem = WrongValue(

@@ -209,7 +209,7 @@ class Converters:
                 return None
             if cls is tuple:
                 return tuple(items.values())
-            return _construct(cls, items | dict.fromkeys(missing if may_lack else (), ANY))
+            return _construct(cls, items | dict.fromkeys(missing if may_lack else (), ANY))  # pyright: ignore[reportArgumentType]
 
         return convert
 

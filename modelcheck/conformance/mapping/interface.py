@@ -97,7 +97,7 @@ class Hints(HintAnalyser):
             return hint
         bound = dict(zip(getattr(cls, "__parameters__", ()), hint.arguments, strict=False))
         namespace = self._namespace_of(cls.__module__)
-        inner = AnnotationScope(namespace, bound, scope.span, (*scope.expanding, cls))
+        inner = AnnotationScope(namespace, bound, scope.span, (*scope.expanding, cls))  # pyright: ignore[reportArgumentType]
         attributes = {
             name: self._analyse(declared, inner) for name, declared in raw_annotations(cls).items()
         }

@@ -479,7 +479,7 @@ class Mapper:
             raise ConfigError(errors.InvalidMapping(problem, advice, span=self._span))
         order: Mapping[PyObject, PyObject] = log.order
         for sort, listed in order.items():
-            if not (isinstance(sort, type) and issubclass(sort, Sort)):
+            if not (isinstance(sort, type) and issubclass(sort, Sort)):  # pyright: ignore[reportUnnecessaryIsInstance]
                 problem = f"`order=` has the key {sort!r}, which is not a sort"
             elif not (callable(listed) or _are_identifiers(listed)):
                 problem = f"the order of `{sort.__name__}` is not a list of distinct identifiers"

@@ -368,5 +368,5 @@ class TrackedList(Tracked):
 
 
 # For the patterns of `match`.
-Mapping.register(TrackedDict)  # pyrefly: ignore[missing-attribute]  # from `ABCMeta`
-Sequence.register(TrackedList)  # pyrefly: ignore[missing-attribute]  # from `ABCMeta`
+Mapping.register(TrackedDict)  # pyright: ignore[reportAttributeAccessIssue]  # pyrefly: ignore[missing-attribute]  # from `ABCMeta`
+Sequence.register(TrackedList)  # pyright: ignore[reportAttributeAccessIssue]  # pyrefly: ignore[missing-attribute]  # from `ABCMeta`

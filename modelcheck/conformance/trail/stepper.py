@@ -365,7 +365,7 @@ class Adopters:
         cls, parts = codec.classes[0], [self.for_type(part) for _, part in type_.fields]
 
         def adopt_record(value: PyObject) -> PyObject:
-            if class_of(value) is cls and all(map(is_, map(call, parts, value), value)):
+            if class_of(value) is cls and all(map(is_, map(call, parts, value), value)):  # pyright: ignore[reportArgumentType]
                 return value
             return codec.freeze(value)
 

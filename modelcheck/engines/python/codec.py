@@ -92,7 +92,7 @@ class Codecs:
         match type_:
             case ty.RecordType(name, fields, mutable=True):
                 names, parts = tuple(dict(fields)), [self.decoder(part) for _, part in fields]
-                return lambda frozen: Record(name, names, tuple(map(call, parts, frozen)))
+                return lambda frozen: Record(name, names, tuple(map(call, parts, frozen)))  # pyright: ignore[reportArgumentType]
             case ty.SetType(element):
                 member = self.decoder(element)
                 return lambda frozen: frozenset(map(member, frozen))

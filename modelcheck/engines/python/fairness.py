@@ -83,7 +83,9 @@ class FairnessEvaluator:
 
     def without_faults(self) -> FairnessEvaluator:
         """Return the same fairness with the fault steps taken out of every set."""
-        kinds = {name: kind for name, kind in self.kinds.items() if name not in self._faults}
+        kinds: dict[str, FairKind] = {
+            name: kind for name, kind in self.kinds.items() if name not in self._faults
+        }
         return FairnessEvaluator(self._system, self._predicates, kinds, excludes_faults=True)
 
     def with_siblings(self, violated: Iterable[FairnessConstraint]) -> list[FairnessConstraint]:

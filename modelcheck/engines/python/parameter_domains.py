@@ -157,7 +157,7 @@ def shape_test(type_: Type, codecs: Codecs) -> Callable[[PyObject], bool]:
     if isinstance(type_, RecordType) and is_tuple(type_.name):
         items = [shape_test(item, codecs) for _, item in type_.fields]
         return lambda obj: (
-            class_of(obj) is tuple and len(obj) == len(items) and all(map(call, items, obj))
+            class_of(obj) is tuple and len(obj) == len(items) and all(map(call, items, obj))  # pyright: ignore[reportArgumentType]
         )
     classes, literals = codecs.for_type(type_).classes, tags(type_)
     return lambda obj: class_of(obj) in classes and (not literals or obj in literals)

@@ -155,7 +155,7 @@ def _recogniser(type_: Type, classes: Mapping[str, type]) -> Callable[[PyObject]
             return lambda value: type(value) is atom
         case ty.RecordType(name, fields, mutable=False) if hasattr(classes.get(name), "_fields"):
             record, tests = classes[name], [_recogniser(part, classes) for _, part in fields]
-            return lambda value: class_of(value) is record and all(map(call, tests, value))
+            return lambda value: class_of(value) is record and all(map(call, tests, value))  # pyright: ignore[reportArgumentType]
         case _:
             return lambda _: False
 
@@ -194,7 +194,7 @@ class ArgumentBinder:
         passing = [row for row in rows if _may_pass(guards, instance, row)]
         if len(passing) > 1:
             keys = [parameter.sort_key for parameter in parameters]
-            passing.sort(key=lambda row: [*map(call, keys, row)])
+            passing.sort(key=lambda row: [*map(call, keys, row)])  # pyright: ignore[reportArgumentType]
         return [*passing, *errors]
 
     def candidates(
@@ -209,7 +209,7 @@ class ArgumentBinder:
         if action not in self._tests:
             self._tests[action] = [parameter.recognises for parameter in self.parameters_of(action)]
         tests = self._tests[action]
-        return len(tests) == len(arguments) and all(map(call, tests, arguments))
+        return len(tests) == len(arguments) and all(map(call, tests, arguments))  # pyright: ignore[reportArgumentType]
 
     def resolve(self, action: int, arguments: Arguments, instance: PyObject) -> Arguments | None:
         """Return complete arguments as objects for `instance`, or `None` if one is not a value."""

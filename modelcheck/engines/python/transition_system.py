@@ -81,7 +81,7 @@ class TransitionSystem:
         runtime = program.runtime
         return object.__new__(runtime.system_class if isinstance(runtime, SystemProvider) else cls)
 
-    def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:
+    def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:  # pyright: ignore[reportInconsistentConstructor]
         """Prepare `program` without running it; share the states of `instances`, if given."""
         module = program.module
         self.program = program

@@ -174,7 +174,7 @@ def parse_call(kind: type[_CallT], body: Mapping[str, object]) -> _CallT:
         if _type_name(value) not in types[name].split(" | "):
             message = f"`{name}` must be of type {types[name]}"
             raise BadRequest(message)
-    return kind(**body)
+    return kind(**body)  # pyright: ignore[reportArgumentType]
 
 
 def _type_name(value: object) -> str:

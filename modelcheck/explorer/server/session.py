@@ -53,7 +53,7 @@ class Session:
         """Return the answer to a call.  Raises: `BadRequest`, `ConfigError` and `SpecError`."""
         if (
             isinstance(call, protocol.View | protocol.RandomWalk | protocol.Save)
-            and {*call.skip} != self.stepper.skipped
+            and {*call.skip} != self.stepper.skipped  # pyright: ignore[reportUnnecessaryComparison]
         ):
             self.stepper = Stepper(self.stepper.spec, frozenset(call.skip))
         try:

@@ -348,7 +348,7 @@ def variables_in(annotation: object) -> set[object]:
 
 def inherited_variables(cls: type, ancestor: object) -> dict[object, object]:
     """Map each type variable of `cls` to the variable of `ancestor` that it is passed for."""
-    if cls is ancestor:
+    if cls is ancestor:  # pyright: ignore[reportUnnecessaryComparison]
         return {variable: variable for variable in type_variables(cls)}
     variables: dict[object, object] = {}
     for base, arguments in generic_bases(cls):

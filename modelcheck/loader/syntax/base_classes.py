@@ -226,7 +226,7 @@ def defined_names(statement: ast.stmt) -> list[str]:
     definitions = ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef
     nodes = [statement] if isinstance(statement, definitions) else walk(statement)
     return [
-        node.name if isinstance(node, definitions) else node.id
+        node.name if isinstance(node, definitions) else node.id  # pyright: ignore[reportAttributeAccessIssue]
         for node in nodes
         if isinstance(node, definitions)
         or (isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store))

@@ -446,7 +446,7 @@ def _table_containing(
         missing = _constant(defaults[0], site, allows_globals=False) if defaults else None
         if isinstance(test, ast.Compare):
             other = _constant(test.comparators[0], site, allows_globals=missing is None)
-            missing = _COMPARISONS[type(test.ops[0])](missing, other)
+            missing = _COMPARISONS[type(test.ops[0])](missing, other)  # pyright: ignore[reportArgumentType]
     except (AttributeError, KeyError, TypeError, ValueError):
         return None
     return None if missing else table

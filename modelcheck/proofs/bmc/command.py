@@ -121,9 +121,9 @@ def _search_and_replay(
     with suppress(InternalError) if may_miss or (has_error and loops) else nullcontext():
         result = _replay(spec, options, safety, liveness, deadline)
     why = _describe_missing_step(spec, safety)
-    if result is None:
+    if result is None:  # pyright: ignore[reportUnnecessaryComparison]
         why = describe_table_miss(spec) if may_miss else describe_searches(loops)
-    if result is None or why:
+    if result is None or why:  # pyright: ignore[reportUnnecessaryComparison]
         seconds = None if options.limits.seconds is None else deadline.remaining_s
         result = _search_without_solver(spec, options, seconds, cross_check, why)
         restored = _restore_violations(spec, options, progress, result)
@@ -138,7 +138,7 @@ def _search_and_replay(
     needs_walk = has_proof or result.stopped is not Reason.INTERRUPTED
     formulas = [system] if has_searched and needs_walk else []
     deadline.begin_phase("cross-checking")
-    return cross_check_result(spec, result, formulas, cross_check, depth)
+    return cross_check_result(spec, result, formulas, cross_check, depth)  # pyright: ignore[reportArgumentType]
 
 
 def _replay(

@@ -82,7 +82,7 @@ class FirstOrderSteps:
         self._structure = FiniteStructure(
             {name: sizes[name] for name in self._signature.open_sorts},
             self._is_interpreted,
-            ChainMap(conditions.cardinalities, *own),  # pyrefly: ignore  # it is only read
+            ChainMap(conditions.cardinalities, *own),  # pyright: ignore[reportArgumentType]  # pyrefly: ignore  # it is only read
             self._signature.box_sorts,
         )
         self._box_numbers: dict[Value, int] = {}

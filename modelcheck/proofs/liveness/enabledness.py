@@ -239,7 +239,7 @@ def _ranges_over_stored_values(parameter: st.Parameter) -> bool:
 
     def may_create_instance(node: object) -> bool:
         creators = ex.MakeRecord | ex.Literal | ex.Constant | ex.Domain
-        return isinstance(node, creators) and bool(classes(parameter.type) & classes(node.type))
+        return isinstance(node, creators) and bool(classes(parameter.type) & classes(node.type))  # pyright: ignore[reportAttributeAccessIssue]
 
     if parameter.domain is None:
         return False

@@ -632,7 +632,7 @@ class _Comparison:
                 self._record(step.action, *self._walk.describe_rejection(encoding, before, step))
             elif step.error is None and step.state is not None:
                 answers.append(encoding.admits_state(step.state))
-                if answers[-1] is False:
+                if answers[-1] is False:  # pyright: ignore[reportUnnecessaryComparison]
                     self._record(step.action, "the last state", "no such state", "reached")
         if answers and all(answers):
             self.summary = replace(self.summary, steps=self.summary.steps + 1)

@@ -152,7 +152,7 @@ class Samples:
         key = id(expr), operands
         if key not in self._results:
             self._results[key], values = (), iter(operands)
-            ground = replace_children(expr, lambda x: ex.Literal(next(values), x.type))  # pyrefly: ignore
+            ground = replace_children(expr, lambda x: ex.Literal(next(values), x.type))  # pyright: ignore[reportAttributeAccessIssue]  # pyrefly: ignore
             with suppress(EvaluationError):
                 self._results[key] = (evaluate(ground, Env({}, {})),)
         return self._results[key]

@@ -477,7 +477,7 @@ class _Round:
         """
         goals = [self._goals[name]]
         if name in self._resting:
-            goals.append(self._resting[name])
+            goals.append(self._resting[name])  # pyright: ignore[reportArgumentType]
         support: list[_Hypothesis] = []
         for goal in goals:
             if (core := self._find_support(name, goal)) is None:

@@ -426,12 +426,12 @@ def named_elements(normal: NormalModule) -> list[ex.Constant]:
 
 def numbers_in(*nodes: Node) -> set[int]:
     """Return the values of the integer literals."""
-    return {node.value for node in walk(*nodes) if _is_number(node)}  # pyrefly: ignore
+    return {node.value for node in walk(*nodes) if _is_number(node)}  # pyright: ignore[reportAttributeAccessIssue, reportReturnType]  # pyrefly: ignore
 
 
 def over(parameter: Parameter, *conditions: Expr) -> tuple[ex.Generator]:
     """Return the generator `for parameter in Sort if conditions`."""
-    sort = ex.Domain(parameter.type, ty.IterableType(parameter.type, ordered=False))  # pyrefly: ignore
+    sort = ex.Domain(parameter.type, ty.IterableType(parameter.type, ordered=False))  # pyright: ignore[reportArgumentType]  # pyrefly: ignore
     return (ex.Generator((parameter.name,), unpack=False, iterable=sort, conditions=conditions),)
 
 
@@ -457,7 +457,7 @@ def bind_integers(tests: Sequence[Expr], names: set[str]) -> Expr | None:
     else:
         return None
     type_, name = test.container.type, f"item{len(names)}"
-    member_type = type_.key if isinstance(type_, ty.MapType) else type_.element  # pyrefly: ignore
+    member_type = type_.key if isinstance(type_, ty.MapType) else type_.element  # pyright: ignore[reportAttributeAccessIssue]  # pyrefly: ignore
     values: dict[str, Expr] = {}
     matches: list[Expr] = []
     # A worklist of parts of the loop variable, each with the part of the pattern that it must
@@ -642,7 +642,7 @@ def guard_lookups(condition: Expr, partial: Container[str]) -> Expr:
         for node in reversed([*walk(test)]):  # inner lookups first
             is_partial = isinstance(node, ex.Lookup) and dict_shape(node.operand) in partial
             if is_partial and bound.isdisjoint(free_names(node)):
-                yield ex.Membership(node.key, node.operand)
+                yield ex.Membership(node.key, node.operand)  # pyright: ignore[reportAttributeAccessIssue]
 
     def guard(test: Expr) -> Expr:
         return conjunction(conjunct for x in conjuncts(test) for conjunct in (*guards(x), x))

@@ -238,7 +238,7 @@ class ActorInference:
         }
         # The entries that such a message changes when it changes any.
         entries = {Entry(table, slots[slot]) for slot, table in self._slot_tables if slot in slots}
-        matching = {key for table, key in entries & step.changed}
+        matching = {key for _, key in entries & step.changed}
         owners = step.keys(self.tables)
         flagged = only_value((step.members & {*slots.values()}) - senders)
         named = {value for value in slots.values() if _type(value) in self._sorts}
@@ -504,7 +504,7 @@ def _named_recipient(element: Element) -> Value:
 def _declared_names(module: Module) -> set[Value]:
     """Return the names that `by=` gives, and those of the processes with one instance."""
     unique = (process.name for process in module.processes if process.parameter is None)
-    return {*(action.actor for action in module.actions), *unique} - {None}
+    return {*(action.actor for action in module.actions), *unique} - {None}  # pyright: ignore[reportReturnType]
 
 
 def _type(value: Value) -> object:

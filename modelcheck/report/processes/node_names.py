@@ -184,4 +184,4 @@ def _entries(value: Value) -> dict[Value, Value]:
     if isinstance(value, MapValue):
         return dict(value.items) if all(map(is_identifier, value)) else {}
     is_list = isinstance(value, tuple) and not isinstance(value, Text)
-    return dict(enumerate(value)) if is_list else {}
+    return dict(enumerate(value)) if is_list else {}  # pyright: ignore[reportArgumentType]

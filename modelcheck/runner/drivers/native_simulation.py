@@ -209,7 +209,7 @@ class NativeStepper:
             hits, is_cut = self._python_stepper.check_step(interned, self.to_interned(after))
             is_error = any(hit.kind is ClaimKind.EVALUATION for hit in hits)
             if (state_bits | step_bits) < 0 and not is_error:
-                self._log_claims(before or after, *([after] if state_bits < 0 else [before, after]))
+                self._log_claims(before or after, *([after] if state_bits < 0 else [before, after]))  # pyright: ignore[reportArgumentType]
             return hits, is_cut
         hits = self._hits_by_mask.get((step_bits, state_bits))
         if hits is None:

@@ -200,7 +200,7 @@ class _PathSearch(SequentialBFS):
             is_excluded, hits = self._claims.check_state_constraints(target)
             hits += self._claims.check_state(target)
         for hit in hits:
-            self._hits.add(hit, len(target.path) - 1, (INIT_ACTION, transition))
+            self._hits.add(hit, len(target.path) - 1, (INIT_ACTION, transition))  # pyright: ignore[reportAttributeAccessIssue]
             if hit.kind is ClaimKind.COVER:
                 self._claims.retire_cover(hit.name)
         return not (is_excluded or any(hit.kind.has_counterexamples for hit in hits))

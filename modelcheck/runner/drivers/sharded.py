@@ -220,7 +220,7 @@ def _is_settled(
     if not violated or facts & MISSED:
         return False
     parts = obligations(module, monitored)
-    return names == {parts[bit].claim.name for bit in set_bits(violated)}
+    return names == {parts[bit].claim.name for bit in set_bits(violated)}  # pyright: ignore[reportUnnecessaryComparison]
 
 
 def _check_liveness(
@@ -262,7 +262,7 @@ def _check_liveness(
     left = [name for name in monitored if name not in verdicts]
     note = None
     if stopped not in {None, Reason.CONSTRAINT}:  # a longer search may decide them
-        unfinished = inconclusive_liveness(program.module, frozenset(left), stopped)
+        unfinished = inconclusive_liveness(program.module, frozenset(left), stopped)  # pyright: ignore[reportArgumentType]
         verdicts |= {claim.name: claim for claim in unfinished}
     elif left:
         note = f"check {', '.join(left)} {_with_state_graph(search.native)}: {why}"

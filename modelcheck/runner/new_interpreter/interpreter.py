@@ -81,7 +81,7 @@ def follow_paths(
     Raises: `ReplayError`; `ChildCrash`.
     """
     # Like the hash seed, this varies the order of a set: that of objects that hash by address.
-    padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # noqa: F841, S311
+    padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # pyright: ignore[reportUnusedVariable]  # noqa: F841, S311
     program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
     with _guarded("the import", _IMPORT_LIMIT_S):
         module = LiveModule(replace(program.spec, execute=_Importer(program).execute))

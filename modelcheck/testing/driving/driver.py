@@ -105,7 +105,7 @@ def refuses(*exceptions: type[Exception]) -> Callable[[_Method], _Method]:
     enabled in some other state.
     """
     for exception in exceptions:
-        if not (isinstance(exception, type) and issubclass(exception, Exception)):
+        if not (isinstance(exception, type) and issubclass(exception, Exception)):  # pyright: ignore[reportUnnecessaryIsInstance]
             message = (
                 f"`refuses` takes exception classes, not {exception!r}: "
                 "write `@refuses(SomeError)`, or `@refuses()` if the call is ignored"

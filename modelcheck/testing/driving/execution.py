@@ -187,7 +187,7 @@ class DriverRun:
         if not observed or not observed.keys() <= harness.indexes.keys():
             raise _invalid_state(harness, state, observed)
         harness.compared.update(observed)
-        return observed
+        return observed  # pyright: ignore[reportReturnType]
 
 
 def _invalid_state(harness: Harness, state: object, observed: Mapping[str, object]) -> DriverError:

@@ -203,7 +203,7 @@ def run_examples(harness: Harness, options: RandomRuns) -> None:
         deadline=None,
         phases=(hypothesis.Phase.generate, hypothesis.Phase.shrink),
         report_multiple_bugs=False,
-        suppress_health_check=[*hypothesis.HealthCheck],
+        suppress_health_check=[*hypothesis.HealthCheck],  # pyright: ignore[reportArgumentType]
         verbosity=hypothesis.Verbosity.quiet,
     )
     test = settings(hypothesis.given(start=indexes, draws=draws)(run_example))

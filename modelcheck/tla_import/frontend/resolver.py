@@ -113,7 +113,7 @@ class Resolver:
                 for arm in reversed(children):
                     args = self._all(arm.children, scope)
                     # The arm OTHER has only a value.
-                    node = Node("if", arm.span, (*args, node)) if len(args) > 1 else args[0]
+                    node = Node("if", arm.span, (*args, node)) if len(args) > 1 else args[0]  # pyright: ignore[reportGeneralTypeIssues]
                 return node
             case "bounded_quantification":
                 return self._quantify(children[0].kind, span, children[1:-1], children[-1], scope)
@@ -163,7 +163,7 @@ class Resolver:
 
     def _key(self, items: Sequence[Syntax], scope: Scope) -> Node:
         keys = self._all(items, scope)
-        return Node("tuple", keys[0].span, keys) if len(keys) > 1 else keys[0]
+        return Node("tuple", keys[0].span, keys) if len(keys) > 1 else keys[0]  # pyright: ignore[reportGeneralTypeIssues]
 
     def _quantify(
         self, op: str, span: Span, bounds: Sequence[Syntax], body: Syntax, scope: Scope
@@ -267,7 +267,7 @@ class Resolver:
             name = patterns[0].text if len(patterns) == 1 else ""
             key = Binding(name or "key", "bound", span)
             sets = self._all(domains, found.scope)
-            domain = Node("product", span, sets) if len(sets) > 1 else sets[0]
+            domain = Node("product", span, sets) if len(sets) > 1 else sets[0]  # pyright: ignore[reportGeneralTypeIssues]
             body = self._call_function(found, Node("ref", span, target=key), span, caller)
             return Node("function", span, (domain, body), (key,))
         return Node("ref", span, target=self._binding(found, span))
@@ -382,7 +382,7 @@ class Resolver:
                 return Node(op, span, (*self._all([args[2], args[1]], scope), body), binders)
             case _:
                 operands = self._all(args, scope)
-        match op, operands:
+        match op, operands:  # pyright: ignore[reportMatchNotExhaustive]
             case r"\neq" | r"\notin", _:
                 return Node("not", span, (Node("=" if op == r"\neq" else "in", span, operands),))
             case "ENABLED", _:

@@ -116,7 +116,7 @@ def parse_modules(path: Path) -> list[Syntax]:
         if len(columns) > _MAX_BULLET_COLUMNS:
             refuse(span, "lists that are nested so deeply", "split them into definitions")
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        language = tree_sitter.Language(tree_sitter_tlaplus.language())  # pyrefly: ignore[deprecated]
+        language = tree_sitter.Language(tree_sitter_tlaplus.language())  # pyright: ignore[reportDeprecated]  # pyrefly: ignore[deprecated]
     # In lower case they are names to the grammar too, and every token keeps its byte offset.
     masked = _UNRESERVED.sub(lambda word: word[0].lower(), text.code)
     root = tree_sitter.Parser(language).parse(masked.encode()).root_node

@@ -497,7 +497,7 @@ class Functions:
         """Return the function with the clauses `rest` applied to its value at the key `node`."""
         key, position = self.key(type_, node, scope), literal(node)
         lacking = {record for record in of_kind(type_, "record") if position not in record.parts}
-        if position and lacking == type_:
+        if position and lacking == type_:  # pyright: ignore[reportUnnecessaryComparison]
             return function
         if lacking and self._representations(type_) == {"record"}:  # EXCEPT leaves those unchanged
             test = self._types.instance_test(function, type_, self._types.classes(lacking))

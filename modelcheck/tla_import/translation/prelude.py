@@ -11,7 +11,7 @@ Key = TypeVar("Key")
 Item = TypeVar("Item")
 
 
-def sequence_of(*items: Item) -> tuple[Any, ...]:
+def sequence_of(*items: Item) -> tuple[Any, ...]:  # pyright: ignore[reportInvalidTypeVarUse]
     """Return a sequence.  To the compiler, a plain `(a, b)` is a pair, which has another type."""
     return tuple(item for item in items)
 

@@ -165,7 +165,7 @@ def _member_helper(
         if scope.span(node) != scope.span(node.func):  # not the call that stands for a read
             raise LoweringError(UnsupportedCall(ast.unparse(node.func), span=scope.span(node)))
         member = member.fget
-    return Helper(member, owner, instance, reads_pre_state=old)
+    return Helper(member, owner, instance, reads_pre_state=old)  # pyright: ignore[reportArgumentType]
 
 
 def _static_method(node: ast.expr, name: str, scope: Scope) -> FunctionType | None:

@@ -194,7 +194,7 @@ def desugar_star_unpacking(node: ast.Set | ast.List | ast.Dict | ast.Tuple) -> a
         case _:
             return None
     op = ast.Add() if isinstance(node, ast.List) else ast.BitOr()
-    return reduce(lambda left, right: ast.copy_location(ast.BinOp(left, op, right), node), segments)
+    return reduce(lambda left, right: ast.copy_location(ast.BinOp(left, op, right), node), segments)  # pyright: ignore[reportArgumentType]
 
 
 def _is_starred(element: ast.expr) -> bool:

@@ -48,7 +48,7 @@ def lower_comprehension(
     """Lower a comprehension; a generator expression gets an `IterableType`."""
     span = scope.span(node)
     match node:
-        case ast.DictComp(value=None):  # `{**row for row in rows}`, since Python 3.15
+        case ast.DictComp(value=None):  # pyright: ignore[reportUnnecessaryComparison]  # `{**row for row in rows}`, since Python 3.15
             raise LoweringError(expressions.StarredArgument(span=span))
         case ast.DictComp():
             return _lower_dict_comprehension(node, scope, expected)

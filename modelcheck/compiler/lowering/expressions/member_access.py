@@ -333,7 +333,7 @@ def _lower_record_attribute(operand: Expr, node: ast.Attribute, scope: Scope) ->
 
 def _record_field_type(type_: Type, name: str) -> Type | None:
     has_attributes = isinstance(type_, ty.RecordType) and not ty.is_dict_record(type_)
-    return type_.field_type(name) if has_attributes else None
+    return type_.field_type(name) if has_attributes else None  # pyright: ignore[reportAttributeAccessIssue]
 
 
 def _lower_tuple_item(operand: Expr, type_: ty.RecordType, index: int, span: Span) -> Expr:

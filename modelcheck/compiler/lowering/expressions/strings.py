@@ -338,7 +338,7 @@ def lower_conversion(callee: object, node: ast.Call, scope: Scope) -> Expr | Non
     else:
         table = tabulate(function, arguments, result, scope, span, may_grow=result == ty.STR)
     if table is None and is_enum and isinstance(arguments[0].type, ty.IntType):
-        return _member_by_number(callee, arguments[0], result, span)
+        return _member_by_number(callee, arguments[0], result, span)  # pyright: ignore[reportArgumentType]
     return or_reject(table, f"`{ast.unparse(node.func)}(...)`", span)
 
 

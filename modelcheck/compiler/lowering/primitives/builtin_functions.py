@@ -419,7 +419,7 @@ def _lower_sorted(node: ast.Call, scope: Scope, _expected: Type | None) -> Expr:
 def _sorted_items(view: ex.Items, *, descending: bool) -> Expr:
     """Sort the items of a dict.  Keys are distinct, so the values are never compared."""
     span, keys = view.span, comprehensions.as_iterable(view.operand)
-    key_type, value_type = item_types(view.type.element) or ()
+    key_type, value_type = item_types(view.type.element) or ()  # pyright: ignore[reportAssignmentType]
     check_orderable(key_type, view)
     key, generator = bind("the key", ex.Sorted(keys, descending, ty.ListType(key_type), span=span))
     pair = make_tuple((key, ex.Lookup(view.operand, key, value_type, span=span)), span)

@@ -102,7 +102,7 @@ def lower_next(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
             lookup_qualified(func, scope) is iter
         ):
             pass
-        case ast.Call(func) as source if lookup_qualified(func, scope) in (reversed, dropwhile):
+        case ast.Call(func) as source if lookup_qualified(func, scope) in (reversed, dropwhile):  # pyright: ignore[reportUnnecessaryContains]
             pass
         case ast.Call() as source if _calls_generator_helper(source, scope):
             pass

@@ -93,8 +93,8 @@ class OptionReader:
             return None
         if type(obj) in _EMPTY_VALUES and not obj:
             return DefaultFactory(_EMPTY_VALUES[type(obj)])
-        parts = obj.values() if is_a(obj, dict) else obj if is_a(obj, list) else ()
-        if not all(isinstance(part, Hashable) for part in parts):
+        parts = obj.values() if is_a(obj, dict) else obj if is_a(obj, list) else ()  # pyright: ignore[reportAttributeAccessIssue]
+        if not all(isinstance(part, Hashable) for part in parts):  # pyright: ignore[reportGeneralTypeIssues]
             return None
         convert = to_nested_constant if type(obj) is tuple else to_ir_constant
         constant = convert(obj, self.context, self.unit.span(node))

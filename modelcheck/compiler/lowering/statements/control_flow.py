@@ -373,7 +373,7 @@ def split_conditional_alias(node: ast.Assign, scope: Scope) -> None:
     collection, definition = ty.ListType | ty.SetType | ty.MapType, scope.facts.definition
     if not (isinstance(left, collection) and isinstance(right, collection)):
         return
-    joined = type_relations.assignable_join(left, right)
+    joined = type_relations.assignable_join(left, right)  # pyright: ignore[reportArgumentType]
     if definition is None or node not in definition.body:
         return
     if not isinstance(joined, ty.UnionType) or type_relations.is_partial_type(joined):

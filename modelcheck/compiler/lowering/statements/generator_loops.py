@@ -54,7 +54,7 @@ def consume(statement: ast.stmt, call: ast.Call, scope: Scope) -> list[ast.stmt]
     match statement:
         # A loop with an `else` is not rewritten.
         case ast.For(target, source, body, []) if source is call:
-            consumer = LoopBody(target, body)  # pyrefly: ignore[bad-argument-count]  # `_fields`
+            consumer = LoopBody(target, body)  # pyright: ignore[reportCallIssue]  # pyrefly: ignore[bad-argument-count]  # `_fields`
             return (
                 [_call_with_consumer(call, consumer)] if _can_move_body(statement, scope) else None
             )

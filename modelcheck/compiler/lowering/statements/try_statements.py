@@ -73,12 +73,12 @@ def with_joined_handlers(block: list[ast.stmt], scope: Scope) -> list[ast.stmt]:
     """
     for index, node in enumerate(block):
         is_generated_try = isinstance(node, ast.Try) and is_generated(node)
-        if is_generated_try and all(_user_exceptions(x, scope) for x in node.handlers):
-            if _may_omit_user_handlers(node, scope):
+        if is_generated_try and all(_user_exceptions(x, scope) for x in node.handlers):  # pyright: ignore[reportAttributeAccessIssue]
+            if _may_omit_user_handlers(node, scope):  # pyright: ignore[reportArgumentType]
                 break
             joined = copy(node)
-            joined.handlers = [*map(copy, node.handlers)]
-            rest = _absorb_flag_tests(joined, block[index + 1 :])
+            joined.handlers = [*map(copy, node.handlers)]  # pyright: ignore[reportAttributeAccessIssue]
+            rest = _absorb_flag_tests(joined, block[index + 1 :])  # pyright: ignore[reportArgumentType]
             return [*block[:index], joined, *with_joined_handlers(rest, scope)]
     return block
 

@@ -204,11 +204,11 @@ class _ParallelBFS:
         def pauses() -> Iterator[Callable[[interface.SearchResult], bool | None]]:
             reported = None
             for counts in self._search_levels(initial, observer):
-                if on_violation is not None and self._has_violation and self._hits != reported:
+                if on_violation is not None and self._has_violation and self._hits != reported:  # pyright: ignore[reportUnnecessaryComparison]
                     reported = self._hits
                     yield on_violation
                 if observer is not None and observer.record_counts(counts):
-                    yield lambda search: observer.inspect(search, self._progress)
+                    yield lambda search: observer.inspect(search, self._progress)  # pyright: ignore[reportOptionalMemberAccess]
 
         try:
             next_pause = partial(next, pauses(), None)

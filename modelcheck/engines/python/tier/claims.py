@@ -175,8 +175,8 @@ class ClaimGuard:
                 if what := self._instances.monitor.end_run():
                     runner.cache_audit.examine_change(what, method.name, method.span, evaluate)
                 if not self._instances.globals.library.is_empty:
-                    observe = partial(copy_context().run, self._observe, view, evaluate)
-                    runner.cache_audit.check(method, observe)
+                    observe = partial(copy_context().run, self._observe, view, evaluate)  # pyright: ignore[reportArgumentType]
+                    runner.cache_audit.check(method, observe)  # pyright: ignore[reportArgumentType]
                 is_sampled = self._is_sampled
                 read_count = len(self._instances.reads)
                 if is_sampled:

@@ -234,10 +234,10 @@ class PythonTierInstances(InstanceFactory):
 
     def reset(self, instance: PyObject, state: InternedState | None = None) -> None:
         """Restore an instance's fields from a state, or its own."""
-        state = state or instance.modelcheck_state
-        suffix = self._suffix_of(state)
+        stored: InternedState = state or instance.modelcheck_state
+        suffix = self._suffix_of(stored)
         thawer = aliasing.SharedThawer(
-            self.heap, self._plans, state, suffix, self.globals.constants
+            self.heap, self._plans, stored, suffix, self.globals.constants
         )
         self.heap.control.positions.clear()
         if suffix.pattern:
@@ -252,9 +252,9 @@ class PythonTierInstances(InstanceFactory):
             pending += [(layout.components[name], part) for name, part in attributes.items()]
             if type(owner) is layout.eager:
                 for name, slot in layout.slots.items():
-                    if state[slot.index] != ABSENT:
+                    if stored[slot.index] != ABSENT:
                         _set_attribute(owner, name, thawer.thaw((slot.index,)))
-            if layout.order is not None and state[layout.order.index] != ABSENT:
+            if layout.order is not None and stored[layout.order.index] != ABSENT:
                 ordered = {name: attributes[name] for name in thawer.thaw((layout.order.index,))}
                 attributes.clear()
                 attributes.update(ordered)

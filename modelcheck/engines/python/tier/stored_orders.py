@@ -46,7 +46,7 @@ class StoredOrders:
             raise self._reject(sys._getframe(1).f_code.co_qualname)  # noqa: SLF001
 
         # A `match` statement reads a registered sequence, as it would a list.
-        @Sequence.register  # pyrefly: ignore[missing-attribute]
+        @Sequence.register  # pyright: ignore[reportAttributeAccessIssue, reportUntypedClassDecorator]  # pyrefly: ignore[missing-attribute]
         class Mask(UnorderedList):  # noqa: PLW1641  # A list has no hash.
             __slots__ = ()
             __iter__ = __reversed__ = __getitem__ = __setitem__ = __delitem__ = __repr__ = read

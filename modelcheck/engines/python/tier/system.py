@@ -227,7 +227,7 @@ class PythonTierSystem(transition_system.TransitionSystem):
     Raises: `SpecError`, from any method that runs spec code, if the spec must be rejected.
     """
 
-    def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:
+    def __init__(self, program: Program, instances: InstanceFactory | None = None) -> None:  # pyright: ignore[reportInconsistentConstructor]
         runtime = program.runtime
         if not isinstance(runtime, PythonTierRuntime):
             raise TypeError(runtime)

@@ -253,9 +253,9 @@ def _start_node(cpus: int, head_address: str | None = None) -> Any:  # noqa: ANN
         resources={"TPU": 0},  # Ray asks a metadata address about any TPU that it detects.
         object_store_memory=_OBJECT_STORE_BYTES,
         include_dashboard=False,
-        include_log_monitor=False,
+        include_log_monitor=False,  # pyright: ignore[reportArgumentType]
         no_monitor=True,
-        _system_config=dict(_SYSTEM_CONFIG) if is_head else {},
+        _system_config=dict(_SYSTEM_CONFIG) if is_head else {},  # pyright: ignore[reportArgumentType]
     )
     return NodeWithoutApiServer(parameters, head=is_head)
 

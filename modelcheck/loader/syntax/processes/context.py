@@ -256,7 +256,7 @@ class Flattener(ABC):
     def _to_catch(self, code: ast.AST, scope: Scope) -> tuple[Error, ...]:
         """Return the classes that `code` may raise and a real `try` around it must catch."""
         if functions := self.functions_used(code):  # the analysis knows only their written names
-            code = ast.Module([code, *functions], [])  # pyrefly: ignore[bad-argument-type]
+            code = ast.Module([code, *functions], [])  # pyright: ignore[reportArgumentType]  # pyrefly: ignore[bad-argument-type]
         slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()
         unbound = [UnboundLocalError for slot in slots if slot and slot.name in self.unassigned]
         return self.exceptions.to_catch(code, scope.blocks, unbound)

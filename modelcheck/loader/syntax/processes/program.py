@@ -301,7 +301,7 @@ class Program:
         current, copy = self.current, clone(node)
         if home is current:
             return copy
-        root = ast.Module([copy], [])  # pyrefly: ignore[bad-argument-type]  # only a parent
+        root = ast.Module([copy], [])  # pyright: ignore[reportArgumentType]  # pyrefly: ignore[bad-argument-type]  # only a parent
         nodes = walk(root)
         current.names.update(bound_names(nodes))
         if is_component_file(home.path) or home.path.is_relative_to(current.path.parent):
@@ -314,7 +314,7 @@ class Program:
             references[name] = current.expression(line, self.reference(name.id, home))
             vars(references[name])["origin"] = vars(name).get("origin")
         substitute(root, references)
-        return root.body[0]  # pyrefly: ignore[bad-return]  # a name may have become an attribute
+        return root.body[0]  # pyright: ignore[reportReturnType]  # pyrefly: ignore[bad-return]  # a name may have become an attribute
 
 
 def has_processes(source: SourceFile) -> bool:

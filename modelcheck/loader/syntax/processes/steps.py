@@ -104,7 +104,7 @@ class StepEmitter:
         code. `is_entry` begins a block of the dispatch loop, which must not jump to itself.
         """
         code: list[ast.stmt] = []
-        while node in self._reachable and node is not None:
+        while node in self._reachable and node is not None:  # pyright: ignore[reportUnnecessaryComparison]
             if node is stop:
                 return code, True
             if not is_entry and (jump := self._jump(node, loops)):

@@ -76,7 +76,7 @@ def clone(value: _T) -> _T:
 
 def edited(node: _N, **fields: object) -> _N:
     """Return a shallow copy of a node, with other values in some fields."""
-    copy = cast("_N", ast.AST.__new__(type(node)))
+    copy = cast("_N", ast.AST.__new__(type(node)))  # pyright: ignore[reportUnnecessaryCast]
     vars(copy).update(vars(node), **fields)
     return copy
 

@@ -206,8 +206,8 @@ class ModelSamples(Samples):
                 lists, indexes = self.evaluate(operand, locals_), self.evaluate(index, locals_)
                 for (items, states), (at, where) in product(lists.items(), indexes.items()):
                     is_typed = isinstance(items, tuple) and isinstance(at, int)
-                    if is_typed and -len(items) <= at < len(items):
-                        yield items[at], states & where
+                    if is_typed and -len(items) <= at < len(items):  # pyright: ignore[reportArgumentType, reportOperatorIssue]
+                        yield items[at], states & where  # pyright: ignore[reportArgumentType, reportCallIssue, reportIndexIssue, reportOptionalSubscript]
             case _:
                 defined = self._where_defined(expr, locals_)
                 for value, states in super()._cases(expr, locals_):

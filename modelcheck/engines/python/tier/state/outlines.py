@@ -69,7 +69,7 @@ class LazyClasses:
             return False
         # Objects that are hashed by value can tie in a dict, which only the heap detects.  And the
         # user's own `==` could meet a placeholder, when the globals are compared after a run.
-        if not shape.has_identity and (cls.__hash__ or not is_generated(cls.__eq__)):
+        if not shape.has_identity and (cls.__hash__ or not is_generated(cls.__eq__)):  # pyright: ignore[reportUnnecessaryComparison]
             return False
         return cls.__module__ in self._modules and all(
             self._uses_hook(base, shape)

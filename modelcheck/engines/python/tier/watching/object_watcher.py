@@ -76,7 +76,7 @@ _INERT_CLASSES: Final = (
     SystemRandom,  # It has no state, and `input_guard.py` refuses its use.
     *(types.GenericAlias, types.UnionType, types.EllipsisType, types.NotImplementedType, CodeType),
     *(types.MemberDescriptorType, types.GetSetDescriptorType, types.WrapperDescriptorType),
-    *(slice, struct.Struct, tzinfo, methodcaller, type(cmp_to_key(max)), Sort),
+    *(slice, struct.Struct, tzinfo, methodcaller, type(cmp_to_key(max)), Sort),  # pyright: ignore[reportArgumentType]
 )
 """Their instances are taken never to change."""
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)

@@ -308,7 +308,7 @@ def _harmful_change(source: _Source, live: PyObject, copy: PyObject) -> str | No
     owner, name, is_namespace = source
     if live is owner and not is_namespace:
         return name
-    for key in sorted(live.keys() | copy.keys()):
+    for key in sorted(live.keys() | copy.keys()):  # pyright: ignore[reportArgumentType]
         if live.get(key, _MISSING) is copy.get(key, _MISSING):
             continue
         if is_namespace:
