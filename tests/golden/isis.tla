@@ -318,6 +318,8 @@ history__delivered_before(process, first, second) ==
     < Position(history_log[process], second)
 
 \* Return whether `process` has delivered both messages, and `first` earlier.
+\*
+\* Needs a total order, `global_order` or `fifo_with_gaps`.
 history_delivered_before(process, first, second) ==
     /\ first \in Range(history_log[process])
     /\ second \in Range(history_log[process])
@@ -376,6 +378,8 @@ is_proposed(m, priority) ==
         /\ queue_2[m].priority = priority
 
 \* Return whether `process` has delivered `message`.
+\*
+\* Needs any promise but `no_creation`.
 history_has_delivered(process, message) ==
     message \in history_delivered[process]
 
@@ -473,6 +477,8 @@ delivered_by_priority ==
 history_was_broadcast(message) == history__was_broadcast(message)
 
 \* Return whether `process` has broadcast `message`.
+\*
+\* Needs a FIFO order, `causal_order`, `validity` or `validity_when_quiet`.
 history_was_broadcast_by(process, message) == message \in history_sent[process]
 
 \* The history has exactly the multicast messages, none of them from a
