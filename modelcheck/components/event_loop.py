@@ -13,7 +13,7 @@ import sys
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Coroutine
 from contextvars import Context
-from functools import cache
+from functools import cache, partial
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar
 
@@ -65,8 +65,8 @@ def _refused(name: str, instead: str) -> Callable[..., NoReturn]:
     return refuse
 
 
-def _refuse_blocking_event(event: str, _arguments: object) -> None:
-    if event in _BLOCKING_EVENTS and isinstance(asyncio._get_running_loop(), EventLoop):  # noqa: SLF001
+def _refuse_blocking_event(refused: frozenset[str], event: str, _arguments: object) -> None:
+    if event in refused and isinstance(asyncio._get_running_loop(), EventLoop):  # noqa: SLF001
         message = f"`{event}` would block, or use the network; `patch` the function that calls it"
         raise BlockingCall(message)
 
@@ -74,7 +74,8 @@ def _refuse_blocking_event(event: str, _arguments: object) -> None:
 @cache
 def _install_audit_hook() -> None:
     """Add the hook once.  It cannot be removed, so a process that runs no loop goes without it."""
-    sys.addaudithook(_refuse_blocking_event)
+    # The hook keeps its events, since it outlives this module's globals when Python exits.
+    sys.addaudithook(partial(_refuse_blocking_event, _BLOCKING_EVENTS))
 
 
 class EventLoop(_Loop):

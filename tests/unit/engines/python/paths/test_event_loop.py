@@ -3,6 +3,7 @@
 import asyncio
 import math
 import socket
+import subprocess
 import sys
 import time
 
@@ -129,3 +130,19 @@ def test_a_plain_socket_connects_only_outside_the_loop():
 def test_a_blocking_sleep_is_an_error():
     with EventLoop(), pytest.raises(BlockingCall, match=r"`time\.sleep` would block"):
         time.sleep(0.001)
+
+
+def test_an_audit_event_is_harmless_after_the_interpreter_has_cleared_the_module():
+    script = """
+import os, sys
+from modelcheck.components import event_loop
+
+class Late:
+    def __del__(self, audit=sys.audit):
+        audit("late")
+
+with event_loop.EventLoop():
+    os.kept = event_loop, Late()
+"""
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)
+    assert done.stderr == b""
