@@ -287,7 +287,9 @@ class _Generator:
                 header = f"{header[:-1]} as {inner.errors[-1]}:"
             elif "implicit" in self._features and not left and draw.one_in(8):
                 header = "except:"
-            lines += self._block(header, inner) + ["    raise"] * draw.one_in(5)
+            lines += self._block(header, inner)
+            if draw.one_in(5) and not re.match(" {4}(return|break|continue)", lines[-1]):
+                lines.append("    raise")  # After a jump, it would be refused as unreachable.
         lines += self._block("else:", scope) if handlers and draw.one_in(4) else []
         cleanup = replace(scope, is_in_handler=False)  # a bare `raise` is refused there
         return lines + (self._block("finally:", cleanup) if not handlers or draw.one_in(3) else [])

@@ -134,5 +134,8 @@ def random_body(draw: RandomSource, template: str, guards: Sequence[str] = GUARD
     lines = [guard, *fill(template)]
     if draw.one_in(2):
         other = draw.pick([each for each in STATEMENTS if "N = " not in each])
-        lines += [f"if {draw.pick(_CONDITIONS)}:", *indented(fill(other))]
+        condition = draw.pick(_CONDITIONS)
+        if condition == "self.message":  # Inside, it is a union without `None`: MC214 as a test.
+            other = other.replace("{c}", "self.message.key")
+        lines += [f"if {condition}:", *indented(fill(other))]
     return "\n".join(lines)
