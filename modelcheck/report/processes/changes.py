@@ -6,16 +6,20 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import values as val
 from modelcheck.ir.values import Value
+from modelcheck.report.processes.envelopes import message_fields, named_recipient
 from modelcheck.report.processes.locations import ABSENT, Absent, Location, Selector
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import State, Trace
+
+_MAX_COPIES: Final = 16
+"""A larger number in a dict is an amount, not the number of copies of a message."""
 
 
 @frozen(slots=True)
@@ -137,11 +141,20 @@ def _as_list(value: Value | Absent) -> Value | Absent:
 
 
 def _is_bag(mapping: val.MapValue) -> bool:
-    """Return whether a dict counts the copies of records.  A plain tuple is more likely a link."""
+    """Return whether a dict counts the copies of messages, unlike `balance[account]`."""
     return all(
-        isinstance(key, val.Record) and not val.is_tuple(key.type_name) and type(count) is int
+        type(count) is int and 0 <= count <= _MAX_COPIES and _is_addressed(key)
         for key, count in mapping.items
     )
+
+
+def _is_addressed(key: Value) -> bool:
+    """Return whether a record names a recipient or two nodes.  A tuple is more likely a link."""
+    if not isinstance(key, val.Record) or val.is_tuple(key.type_name):
+        return False
+    fields = message_fields(key)
+    atoms = [value for value in fields.values() if isinstance(value, val.Atom)]
+    return named_recipient(fields) is not None or len(atoms) > 1
 
 
 def _is_replaced(old: Value | Absent, new: Value | Absent) -> bool:

@@ -18,6 +18,7 @@ There is no arrow for:
 
 - what may be shared data, such as another node's state, a number in a shared set, a pool, a lease
   or a wait queue;
+- a key of a `dict[Record, int]`, unless the counts are small and the keys have addresses;
 - a step like `deliver(m, lost)` that has a Boolean argument or choice, and only removes the
   message;
 - a dead message that a step discards beside the one it takes, or an inbox that is cleared unread;

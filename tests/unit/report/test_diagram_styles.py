@@ -646,6 +646,43 @@ class TakesOrClears(Spec):
         else:
             require(len(self.replies) > 0)
             self.last = self.replies.pop(0).caller
+
+
+@dataclass(frozen=True)
+class Account:
+    number: int
+
+
+class Bank(Spec):
+    balance: dict[Account, int] = {Account(1): 0}
+    did: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def deposit(self, node: Node):
+        self.balance[Account(1)] += 3
+        self.did[node] += 1
+
+    @action
+    def withdraw(self, node: Node):
+        require(self.balance[Account(1)] > 0)
+        self.balance[Account(1)] -= 1
+        self.did[node] += 1
+
+
+class Quotas(Spec):
+    quota: dict[Call, int] = {Call(min(Node), min(Store)): 0}
+    did: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def deposit(self, node: Node):
+        self.quota[Call(min(Node), min(Store))] += 1000
+        self.did[node] += 1
+
+    @action
+    def withdraw(self, node: Node):
+        require(self.quota[Call(min(Node), min(Store))] > 0)
+        self.quota[Call(min(Node), min(Store))] -= 1
+        self.did[node] += 1
 """
 
 SEND = "send(Node1, Node2)"
@@ -752,3 +789,8 @@ def test_a_step_takes_the_head_of_a_queue_that_its_action_could_also_clear():
 def test_a_step_that_changes_the_leaders_table_of_followers_is_the_leaders():
     keys = ["acknowledge(1)", 'receive(Message("ack", 1, 0))', "forget(1)"]
     assert diagram("LeadersTable", keys)[0] == ["node 1", "node 0", "node 0"]
+
+
+@pytest.mark.parametrize("name", ["Bank", "Quotas"])
+def test_a_dict_of_amounts_is_not_a_network(name):
+    assert diagram(name, ["deposit(Node1)", "withdraw(Node2)"]) == (["Node1", "Node2"], [])
