@@ -15,6 +15,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from functools import cache, partial
+from itertools import product
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 
 from modelcheck.ir.values import Atom, Record, Value
@@ -29,7 +30,12 @@ from modelcheck.report.processes.evidence import (
     only_value,
 )
 from modelcheck.report.processes.locations import Location
-from modelcheck.report.processes.transfers import Transfer, is_named_drop, is_named_receipt
+from modelcheck.report.processes.transfers import (
+    Transfer,
+    is_named_crash,
+    is_named_drop,
+    is_named_receipt,
+)
 from modelcheck.semantics.threads import DATA_NAME, Thread, Threads
 
 if TYPE_CHECKING:
@@ -300,9 +306,7 @@ class ActorInference:
         if (exchange := self.exchange(step)) is not None:
             return exchange[1]
         if default is not None:
-            keyed = (table for table, key in step.changed if key is not None)
-            keepers = {self._keepers.get(table) for table in keyed}
-            if None not in keepers and (keeper := only_value(keepers)) is not None:
+            if (keeper := self._acting_keeper(step)) is not None:
                 return keeper
             if step.changes_entry_of(default):
                 return default
@@ -320,6 +324,22 @@ class ActorInference:
             envelopes.named_sender(arguments) if step.sent else None,
             self._by_convention(step),
         )
+
+    def _acting_keeper(self, step: StepEvidence) -> Value:
+        """Return the node that keeps every table that a step changes, if it may take the step.
+
+        `forget(follower)` is the leader's step.  A crash is not, nor is a step that sends a message
+        in another node's name, or to the keeper alone.
+        """
+        keepers = {self._keepers.get(table) for table, key in step.changed if key is not None}
+        if None in keepers or step.is_fault or is_named_crash(step.step.action):
+            return None
+        keeper = only_value(keepers)
+        # Not `_origin`: a round without keepers may have learned the follower as the sender.
+        sender = only_value(envelopes.named_sender(message_fields(x.value)) for x in step.sent)
+        recipient = only_value(self.recipient(x, step.default_node) for x in step.sent)
+        is_from_another = self.aliases.get(sender, sender) not in {None, keeper}
+        return None if is_from_another or recipient == keeper else keeper
 
     def exchange(self, step: StepEvidence) -> tuple[Value, Value] | None:
         """Return the two ends of a step like `gossip(src, dst)`, which uses no network."""
@@ -446,14 +466,7 @@ class ActorInference:
             for table, key in step.overwritten
             if key is not None and table.partition(".")[0] not in self._objects
         ]
-        self._keepers = _unanimous(
-            (table, None if (table, ends.receiver) in step.changed else ends.receiver)
-            for step, ends in steps
-            if step.taken
-            for table, key in step.overwritten
-            if key in {self.ends[x.sent].sender for x in step.taken} - {None}
-            or key == ends.receiver
-        )
+        self._keepers = _unanimous(self._keeper_votes())
         self._acting = self._objects & {ends.actor for ends in self.ends}
         refuted = {table for table, _ in owned} - {table for table, is_own in owned if is_own}
         self.tables = (self._likely_tables - refuted) | {*_unanimous(owned)}
@@ -466,6 +479,23 @@ class ActorInference:
             # A counter may bound the model, and the elements of a sort share their plain fields.
             and (step.taken or not (entry in step.counters or isinstance(ends.actor, Atom)))
         )
+
+    def _keeper_votes(self) -> Iterator[tuple[str, Value]]:
+        """Yield a table and the node that overwrites a sender's entry in it, or `None` as a veto.
+
+        A table has no keeper if a receiver changes its own entry, or if the sending step has
+        changed the same entry.  Without the second veto, the next round would give the sending step
+        to the keeper and so lose this vote, and the rounds would alternate.
+        """
+        for step, ends in zip(self.evidence, self.ends, strict=True):
+            for transfer, entry in product(step.taken, step.overwritten):
+                is_senders = entry.key is not None and entry.key == self.ends[transfer.sent].sender
+                if is_senders or entry.key == ends.receiver:
+                    is_vetoed = (
+                        Entry(entry.table, ends.receiver) in step.changed
+                        or entry in self.evidence[transfer.sent].changed
+                    )
+                    yield entry.table, None if is_vetoed else ends.receiver
 
     def _find_aliases(self) -> dict[Value, Value]:
         """Map addresses and objects to the one name under which they always receive."""

@@ -36,6 +36,7 @@ _RECEIVES: Final = re.compile(
     r"(receive|recv|rcv|deliver|consume|handle|dispatch|poll|serve|collect|arrive)s?|on"
 )
 _DROPS: Final = re.compile(r"(drop|lose|discard|omit)s?|dropped|loss(es)?|lost")
+_CRASHES: Final = re.compile(r"(crash|restart|reboot|recover|kill)(e?s)?")
 _INTERRUPTS: Final = re.compile(
     r"(crash|restart|reboot|kill|fail|disconnect|reconnect|partition|reset|close|break|cut|expire"
     r"|purge|timeout|duplicate|dup|resend|retransmit|retry|delay|reorder)(e?s)?"
@@ -56,6 +57,11 @@ def is_named_receipt(action: str | None) -> bool:
 def is_named_drop(action: str | None) -> bool:
     """Return whether an action's name says that it drops a message."""
     return _is_named(action, _DROPS) and not is_named_receipt(action)
+
+
+def is_named_crash(action: str | None) -> bool:
+    """Return whether an action's name says that a node crashes or restarts."""
+    return _is_named(action, _CRASHES)
 
 
 @dataclass(slots=True)

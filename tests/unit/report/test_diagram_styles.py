@@ -683,6 +683,69 @@ class Quotas(Spec):
         require(self.quota[Call(min(Node), min(Store))] > 0)
         self.quota[Call(min(Node), min(Store))] -= 1
         self.did[node] += 1
+
+
+@dataclass(frozen=True)
+class Request:
+    client: Node
+    dst: Node
+
+
+class LockServer(Spec):
+    net: set[Packet] = set()
+    state: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def request(self, node: Node):
+        self.net.add(Packet(node, min(Node), 1))
+
+    @action
+    def receive(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.state[m.src] += 1
+
+    @action
+    def release(self, node: Node, to: Node):
+        self.state[node] = 0
+        self.net.add(Packet(node, to, 2))
+
+    @action
+    def revoke(self, node: Node):
+        self.state[node] = 0
+        self.net.add(Packet(min(Node), node, 3))
+
+    @action(fault=True)
+    def power_off(self, node: Node):
+        self.state[node] = 0
+
+    @action
+    def crash(self, node: Node):
+        self.state[node] = 0
+
+
+class UnnamedSender(Spec):
+    net: set[Request] = set()
+    state: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def request(self, node: Node):
+        self.net.add(Request(node, min(Node)))
+
+    @action
+    def wait(self, node: Node):
+        self.state[node] += 1
+        self.net.add(Request(node, min(Node)))
+
+    @action
+    def receive(self, m: Request):
+        require(m in self.net)
+        self.net.remove(m)
+        self.state[m.client] += 1
+
+    @action
+    def leave(self, node: Node):
+        self.state[node] = 0
 """
 
 SEND = "send(Node1, Node2)"
@@ -794,3 +857,33 @@ def test_a_step_that_changes_the_leaders_table_of_followers_is_the_leaders():
 @pytest.mark.parametrize("name", ["Bank", "Quotas"])
 def test_a_dict_of_amounts_is_not_a_network(name):
     assert diagram(name, ["deposit(Node1)", "withdraw(Node2)"]) == (["Node1", "Node2"], [])
+
+
+@pytest.mark.parametrize(
+    ("key", "lane"),
+    [
+        ("release(Node2, Node1)", "Node2"),
+        ("release(Node2, Node3)", "Node2"),
+        ("power_off(Node2)", "Node2"),
+        ("crash(Node2)", "Node2"),
+        ("revoke(Node2)", "Node1"),
+    ],
+)
+def test_the_keeper_of_a_table_does_not_send_or_crash_for_another_node(key, lane):
+    keys = ["request(Node2)", "receive(Packet(Node2, Node1, 1))", key]
+    assert diagram("LockServer", keys)[0] == ["Node2", "Node1", lane]
+
+
+RECEIVE_REQUEST = "receive(Request(Node2, Node1))"
+
+
+def test_the_keeper_of_a_table_does_not_send_the_requests_that_it_gets():
+    keys = ["request(Node2)", RECEIVE_REQUEST, "wait(Node2)"]
+    assert diagram("UnnamedSender", keys)[0] == ["Node2", "Node1", "Node2"]
+
+
+@pytest.mark.parametrize("rounds", [3, 4])
+def test_a_table_that_both_ends_of_a_message_change_has_no_keeper(rounds, monkeypatch):
+    monkeypatch.setattr("modelcheck.report.processes.actors._ROUNDS", rounds)
+    found = diagram("UnnamedSender", ["wait(Node2)", RECEIVE_REQUEST, "leave(Node2)"])
+    assert found == (["Node2", "Node1", "Node2"], ["Node2@1 -> Node1@2"])
