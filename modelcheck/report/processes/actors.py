@@ -247,7 +247,9 @@ class ActorInference:
         matching = {key for _, key in entries & step.changed}
         owners = step.keys(self.tables)
         flagged = only_value((step.members & {*slots.values()}) - senders)
-        named = {value for value in slots.values() if _type(value) in self._sorts}
+        # A node of the sender's sort may be what the message is about, such as a suspect.
+        other_sorts = self._sorts - {*map(_type, senders)}
+        servers = {value for value in slots.values() if _type(value) in other_sorts}
         is_own = default in senders and flagged is None and self._takes_own(step, default)
         return _first(
             default if is_own or default in owners else None,
@@ -260,7 +262,7 @@ class ActorInference:
             flagged,
             only_value(self.recipient(x.element, only_value(senders)) for x in step.taken),
             self._by_convention(step),
-            None if step.changed else only_value(named - senders),  # a server that only answers
+            None if step.changed else only_value(servers),  # a server that only answers
         )
 
     def _may_be_recipient(self, slot: Slot) -> bool:

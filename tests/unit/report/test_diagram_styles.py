@@ -746,6 +746,29 @@ class UnnamedSender(Spec):
     @action
     def leave(self, node: Node):
         self.state[node] = 0
+
+
+@dataclass(frozen=True)
+class Report:
+    sender: Node
+    suspect: Node
+
+
+class Monitor(Spec):
+    reports: set[Report] = set()
+    net: set[Ping] = set()
+    phase: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def report(self, node: Node, other: Node):
+        self.phase[node] += 1
+        self.reports.add(Report(node, other))
+
+    @action
+    def handle(self, r: Report):
+        require(r in self.reports)
+        self.reports.remove(r)
+        self.net.add(Ping(r.sender, 0))
 """
 
 SEND = "send(Node1, Node2)"
@@ -887,3 +910,8 @@ def test_a_table_that_both_ends_of_a_message_change_has_no_keeper(rounds, monkey
     monkeypatch.setattr("modelcheck.report.processes.actors._ROUNDS", rounds)
     found = diagram("UnnamedSender", ["wait(Node2)", RECEIVE_REQUEST, "leave(Node2)"])
     assert found == (["Node2", "Node1", "Node2"], ["Node2@1 -> Node1@2"])
+
+
+def test_the_subject_of_a_message_is_not_its_recipient():
+    found = diagram("Monitor", ["report(Node1, Node2)", "handle(Report(Node1, Node2))"])
+    assert found == (["Node1", "others"], ["Node1@1 -> others@2"])
