@@ -232,8 +232,7 @@ class _ViewBuilder:
 
     def _is_drawn(self, path: CellPath) -> bool:
         """Return whether a cell holds messages, whose arrows show how it changes."""
-        name = Location(path.place.field, path.path).collection
-        return bool(self._interaction.messages) and name in self._attribution.inference.channels
+        return Location(path.place.field, path.path).collection in self._interaction.channels
 
     def _changes(self, number: int, resumed: Instance | None) -> list[tuple[str, str]]:
         """Return the field and text of each change that may label step `number`."""

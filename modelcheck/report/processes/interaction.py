@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 class Interaction:
     """`participants` are the nodes that have a lane; steps without an actor are in one more.
 
-    `messages` are between those lanes, ordered by sending step.
+    `messages` are between those lanes, ordered by sending step.  `channels` are the collections
+    whose changes their arrows show.
     """
 
     def __init__(self, attribution: Attribution, named: Sequence[Value] = ()) -> None:
@@ -40,6 +41,7 @@ class Interaction:
             named,
         )
         self.messages = number_messages(arrows, self.participants, len(trace.steps))
+        self.channels = attribution.inference.channels & {arrow.collection for arrow in arrows}
         self._received: dict[tuple[int | None, Value], str] = {
             (message.taken, message.value): message.what
             for message in self.messages

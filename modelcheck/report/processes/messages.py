@@ -79,7 +79,10 @@ class Message:
 
 @frozen(slots=True)
 class Arrow:
-    """A `Message` between participants; `None` is the lane of the steps without an actor."""
+    """A `Message` between participants; `None` is the lane of the steps without an actor.
+
+    `collection` is where the state has the message, if anywhere.
+    """
 
     contents: Contents
     source: Atom | None
@@ -88,6 +91,7 @@ class Arrow:
     taken: int | None
     is_lost: bool = False
     value: Value = None
+    collection: str | None = None
 
 
 def infer_arrows(attribution: Attribution) -> list[Arrow]:
@@ -174,7 +178,16 @@ def _transfer_arrow(attribution: Attribution, transfer: Transfer) -> Arrow | Non
     if None in (source, target) and not message_fields(element.value):
         return None  # A plain value is as likely to be shared data.
     contents = _contents(attribution, element)
-    return Arrow(contents, source, target, transfer.sent, number, transfer.is_lost, element.value)
+    return Arrow(
+        contents,
+        source,
+        target,
+        transfer.sent,
+        number,
+        transfer.is_lost,
+        element.value,
+        element.place.collection,
+    )
 
 
 def _read_arrows(attribution: Attribution, consumed: set[str]) -> Iterator[Arrow]:
@@ -191,7 +204,15 @@ def _read_arrows(attribution: Attribution, consumed: set[str]) -> Iterator[Arrow
         is_followed = item.field in consumed and not is_plain_slot
         if not is_followed and recipient in {None, ends[taken].receiver}:
             contents = _contents(attribution, element)
-            yield Arrow(contents, actors[sent], actors[taken], sent, taken, value=item.value)
+            yield Arrow(
+                contents,
+                actors[sent],
+                actors[taken],
+                sent,
+                taken,
+                value=item.value,
+                collection=element.place.collection,
+            )
 
 
 def _direct_arrows(attribution: Attribution) -> Iterator[Arrow]:

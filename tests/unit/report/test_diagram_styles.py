@@ -769,6 +769,30 @@ class Monitor(Spec):
         require(r in self.reports)
         self.reports.remove(r)
         self.net.add(Ping(r.sender, 0))
+
+
+class WaitersAndMessages(Base):
+    waiters: list[Node] = []
+
+    @action
+    def deliver(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.got[m.dst] += 1
+
+    @action
+    def wait(self, n: Node):
+        self.waiters.append(n)
+
+    @action
+    def notify(self, n: Node):
+        require(self.waiters)
+        self.waiters.pop(0)
+        self.got[n] += 1
+
+    @invariant
+    def bounded(self):
+        return len(self.waiters) + len(self.net) < 3
 """
 
 SEND = "send(Node1, Node2)"
@@ -915,3 +939,19 @@ def test_a_table_that_both_ends_of_a_message_change_has_no_keeper(rounds, monkey
 def test_the_subject_of_a_message_is_not_its_recipient():
     found = diagram("Monitor", ["report(Node1, Node2)", "handle(Report(Node1, Node2))"])
     assert found == (["Node1", "others"], ["Node1@1 -> others@2"])
+
+
+def test_a_change_that_the_claim_reads_has_either_an_arrow_or_a_label():
+    Path("traps.py").write_text(TRAPS, encoding="utf-8")
+    stepper = load_stepper("traps.py::WaitersAndMessages")
+    keys = ["init", SEND, f"deliver({PACKET})", "wait(Node1)", "notify(Node2)"]
+    view = plain_trace_view(
+        stepper.module,
+        stepper.spec.loaded.sources,
+        stepper.follow(keys).position.trace,
+        claims=tuple(claim.function for claim in stepper.module.invariants()),
+    )
+    assert [(message.sent, message.taken) for message in view.messages] == [(1, 2)]
+    labels = [" ".join(step.other_changes) for step in view.steps[1:]]
+    assert ["waiters" in label for label in labels] == [False, False, True, True]
+    assert not any("net" in label for label in labels)
