@@ -29,7 +29,7 @@ class Interaction:
             arrow
             for arrow in infer_arrows(attribution)
             if (arrow.source or attribution.actors[arrow.sent] is None)
-            and (arrow.target or attribution.actors[arrow.taken or 0] is None)
+            and (arrow.target or arrow.taken is None or attribution.actors[arrow.taken] is None)
         ]
         ends = (end for arrow in arrows for end in (arrow.source, arrow.target))
         self.participants = lanes.trace_participants(
