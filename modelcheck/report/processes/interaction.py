@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 class Interaction:
     """`participants` are the nodes that have a lane; steps without an actor are in one more.
 
-    `messages` are between those lanes, ordered by sending step.
+    `messages` are between those lanes, ordered by sending step.  `channels` are the collections
+    whose changes their arrows show.
     """
 
     def __init__(self, attribution: Attribution, named: Sequence[Value] = ()) -> None:
@@ -28,7 +29,7 @@ class Interaction:
             arrow
             for arrow in infer_arrows(attribution)
             if (arrow.source or attribution.actors[arrow.sent] is None)
-            and (arrow.target or attribution.actors[arrow.taken or 0] is None)
+            and (arrow.target or arrow.taken is None or attribution.actors[arrow.taken] is None)
         ]
         ends = (end for arrow in arrows for end in (arrow.source, arrow.target))
         self.participants = lanes.trace_participants(
@@ -40,6 +41,7 @@ class Interaction:
             named,
         )
         self.messages = number_messages(arrows, self.participants, len(trace.steps))
+        self.channels = attribution.inference.channels & {arrow.collection for arrow in arrows}
         self._received: dict[tuple[int | None, Value], str] = {
             (message.taken, message.value): message.what
             for message in self.messages

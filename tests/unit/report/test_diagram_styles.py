@@ -646,6 +646,153 @@ class TakesOrClears(Spec):
         else:
             require(len(self.replies) > 0)
             self.last = self.replies.pop(0).caller
+
+
+@dataclass(frozen=True)
+class Account:
+    number: int
+
+
+class Bank(Spec):
+    balance: dict[Account, int] = {Account(1): 0}
+    did: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def deposit(self, node: Node):
+        self.balance[Account(1)] += 3
+        self.did[node] += 1
+
+    @action
+    def withdraw(self, node: Node):
+        require(self.balance[Account(1)] > 0)
+        self.balance[Account(1)] -= 1
+        self.did[node] += 1
+
+
+class Quotas(Spec):
+    quota: dict[Call, int] = {Call(min(Node), min(Store)): 0}
+    did: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def deposit(self, node: Node):
+        self.quota[Call(min(Node), min(Store))] += 1000
+        self.did[node] += 1
+
+    @action
+    def withdraw(self, node: Node):
+        require(self.quota[Call(min(Node), min(Store))] > 0)
+        self.quota[Call(min(Node), min(Store))] -= 1
+        self.did[node] += 1
+
+
+@dataclass(frozen=True)
+class Request:
+    client: Node
+    dst: Node
+
+
+class LockServer(Spec):
+    net: set[Packet] = set()
+    state: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def request(self, node: Node):
+        self.net.add(Packet(node, min(Node), 1))
+
+    @action
+    def receive(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.state[m.src] += 1
+
+    @action
+    def release(self, node: Node, to: Node):
+        self.state[node] = 0
+        self.net.add(Packet(node, to, 2))
+
+    @action
+    def revoke(self, node: Node):
+        self.state[node] = 0
+        self.net.add(Packet(min(Node), node, 3))
+
+    @action(fault=True)
+    def power_off(self, node: Node):
+        self.state[node] = 0
+
+    @action
+    def crash(self, node: Node):
+        self.state[node] = 0
+
+
+class UnnamedSender(Spec):
+    net: set[Request] = set()
+    state: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def request(self, node: Node):
+        self.net.add(Request(node, min(Node)))
+
+    @action
+    def wait(self, node: Node):
+        self.state[node] += 1
+        self.net.add(Request(node, min(Node)))
+
+    @action
+    def receive(self, m: Request):
+        require(m in self.net)
+        self.net.remove(m)
+        self.state[m.client] += 1
+
+    @action
+    def leave(self, node: Node):
+        self.state[node] = 0
+
+
+@dataclass(frozen=True)
+class Report:
+    sender: Node
+    suspect: Node
+
+
+class Monitor(Spec):
+    reports: set[Report] = set()
+    net: set[Ping] = set()
+    phase: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def report(self, node: Node, other: Node):
+        self.phase[node] += 1
+        self.reports.add(Report(node, other))
+
+    @action
+    def handle(self, r: Report):
+        require(r in self.reports)
+        self.reports.remove(r)
+        self.net.add(Ping(r.sender, 0))
+
+
+class WaitersAndMessages(Base):
+    waiters: list[Node] = []
+
+    @action
+    def deliver(self, m: Packet):
+        require(m in self.net)
+        self.net.remove(m)
+        self.got[m.dst] += 1
+
+    @action
+    def wait(self, n: Node):
+        self.waiters.append(n)
+
+    @action
+    def notify(self, n: Node):
+        require(self.waiters)
+        self.waiters.pop(0)
+        self.got[n] += 1
+
+    @invariant
+    def bounded(self):
+        return len(self.waiters) + len(self.net) < 3
 """
 
 SEND = "send(Node1, Node2)"
@@ -752,3 +899,59 @@ def test_a_step_takes_the_head_of_a_queue_that_its_action_could_also_clear():
 def test_a_step_that_changes_the_leaders_table_of_followers_is_the_leaders():
     keys = ["acknowledge(1)", 'receive(Message("ack", 1, 0))', "forget(1)"]
     assert diagram("LeadersTable", keys)[0] == ["node 1", "node 0", "node 0"]
+
+
+@pytest.mark.parametrize("name", ["Bank", "Quotas"])
+def test_a_dict_of_amounts_is_not_a_network(name):
+    assert diagram(name, ["deposit(Node1)", "withdraw(Node2)"]) == (["Node1", "Node2"], [])
+
+
+@pytest.mark.parametrize(
+    ("key", "lane"),
+    [
+        ("release(Node2, Node1)", "Node2"),
+        ("release(Node2, Node3)", "Node2"),
+        ("power_off(Node2)", "Node2"),
+        ("crash(Node2)", "Node2"),
+        ("revoke(Node2)", "Node1"),
+    ],
+)
+def test_the_keeper_of_a_table_does_not_send_or_crash_for_another_node(key, lane):
+    keys = ["request(Node2)", "receive(Packet(Node2, Node1, 1))", key]
+    assert diagram("LockServer", keys)[0] == ["Node2", "Node1", lane]
+
+
+RECEIVE_REQUEST = "receive(Request(Node2, Node1))"
+
+
+def test_the_keeper_of_a_table_does_not_send_the_requests_that_it_gets():
+    keys = ["request(Node2)", RECEIVE_REQUEST, "wait(Node2)"]
+    assert diagram("UnnamedSender", keys)[0] == ["Node2", "Node1", "Node2"]
+
+
+@pytest.mark.parametrize("rounds", [3, 4])
+def test_a_table_that_both_ends_of_a_message_change_has_no_keeper(rounds, monkeypatch):
+    monkeypatch.setattr("modelcheck.report.processes.actors._ROUNDS", rounds)
+    found = diagram("UnnamedSender", ["wait(Node2)", RECEIVE_REQUEST, "leave(Node2)"])
+    assert found == (["Node2", "Node1", "Node2"], ["Node2@1 -> Node1@2"])
+
+
+def test_the_subject_of_a_message_is_not_its_recipient():
+    found = diagram("Monitor", ["report(Node1, Node2)", "handle(Report(Node1, Node2))"])
+    assert found == (["Node1", "others"], ["Node1@1 -> others@2"])
+
+
+def test_a_change_that_the_claim_reads_has_either_an_arrow_or_a_label():
+    Path("traps.py").write_text(TRAPS, encoding="utf-8")
+    stepper = load_stepper("traps.py::WaitersAndMessages")
+    keys = ["init", SEND, f"deliver({PACKET})", "wait(Node1)", "notify(Node2)"]
+    view = plain_trace_view(
+        stepper.module,
+        stepper.spec.loaded.sources,
+        stepper.follow(keys).position.trace,
+        claims=tuple(claim.function for claim in stepper.module.invariants()),
+    )
+    assert [(message.sent, message.taken) for message in view.messages] == [(1, 2)]
+    labels = [" ".join(step.other_changes) for step in view.steps[1:]]
+    assert ["waiters" in label for label in labels] == [False, False, True, True]
+    assert not any("net" in label for label in labels)
