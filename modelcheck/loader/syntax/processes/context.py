@@ -222,15 +222,19 @@ class Flattener(ABC):
             self.is_fixed,
             lambda call: self.raising_callee(call, scope) is not None,
             lambda value: not scope.kept and bool(self._to_catch(value, scope)),
+            self._may_be_unassigned,
         )
+
+    def _may_be_unassigned(self, name: str) -> bool:
+        slot = self.slots.get(name)
+        return slot is not None and slot.kind == "local" and slot.name in self.unassigned
 
     def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
         """Return `hoister.evaluate(message)`, after a read of each name that may have no value."""
         rest = hoister.evaluate(message)
         for name in free_names(rest):
             if name.id in self.slots:
-                slot = self.slots[name.id]
-                is_bound = slot.kind != "local" or slot.name not in self.unassigned
+                is_bound = not self._may_be_unassigned(name.id)
             else:
                 is_local = name.id == "self" or name.id in self.sources
                 is_bound = is_local or self.program.resolve(name, self.module) is not None

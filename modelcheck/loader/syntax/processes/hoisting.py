@@ -48,7 +48,8 @@ class Hoister:
 
     `temporary` declares a local for a value. `is_fixed` selects the paths that need none,
     `is_inlined` the plain calls to hoist, and `may_raise` the values that need a statement of their
-    own. `assigned` has the locals that may change before the last use of a value.
+    own. `assigned` has the locals that may change before the last use of a value, and
+    `may_be_unassigned` selects those whose read may raise.
     """
 
     def __init__(
@@ -60,10 +61,12 @@ class Hoister:
         is_fixed: Callable[[ast.expr], bool],
         is_inlined: Callable[[ast.Call], bool],
         may_raise: Callable[[ast.expr], bool],
+        may_be_unassigned: Callable[[str], bool],
     ) -> None:
         self._objects, self._module, self._line = objects, objects.program.current, line
         self._assigned, self._temporary, self._is_fixed = assigned, temporary, is_fixed
         self._is_inlined, self._may_raise = is_inlined, may_raise
+        self._may_be_unassigned = may_be_unassigned
         self.code: list[ast.stmt] = []
 
     def is_call(self, node: ast.AST) -> bool:
@@ -241,6 +244,9 @@ class Hoister:
         match node:
             case ast.Name(name) if name in self._assigned:
                 return self.save(node)
+            case ast.Name(name) if self._may_be_unassigned(name):
+                self.save(node)  # it raises here, but no frame needs a second copy
+                return node
             case ast.Constant() | ast.Name() | ast.Call(ast.Name("super"), []):
                 return node
             case ast.Slice():
