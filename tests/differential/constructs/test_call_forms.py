@@ -41,6 +41,7 @@ class S(Spec):
 ADD = "def add(self, a, b=7):; yield 'add'; self.note(a); self.note(b)"
 CALL = "def call(self, f, *xs, **ks):; yield 'call'; yield from f(*xs, **ks)"
 ONE = "def one(self):; self.note(4); yield 'one'; return 1"
+PLAIN = "def f(self):; self.note(3); return 1"
 MAY_RAISE = "def f(self):; self.note(3); if self.items: raise NameError; return 1"
 BACKWARDS = "for x in reversed(self.items):; yield; self.note(x)"
 
@@ -293,17 +294,18 @@ FORMS = {
     ),
     **{
         f"{state} local {place}": (
-            f"yield;if {test}: z = 2;try: self.note({use});except NameError: self.note(9)",
+            f"yield;if {test}: z = 2;try: {use};except NameError: self.note(9)",
             member,
             None,
         )
         for state, test in {"unassigned": "self.log", "assigned": "self.items"}.items()
         for place, (use, member) in {
-            "before a generator": ("z + (yield from self.one())", ONE),
-            "before an argument": ("total(z, (yield from self.one()))", ONE),
-            "in a chain": ("int(z < (yield from self.one()) < 5)", ONE),
-            "before a call that raises": ("z + self.f()", MAY_RAISE),
-            "before `:=`": ("z + (k := self.f())", "def f(self):; self.note(3); return 1"),
+            "before a generator": ("self.note(z + (yield from self.one()))", ONE),
+            "before an argument": ("self.note(total(z, (yield from self.one())))", ONE),
+            "in a chain": ("self.note(int(z < (yield from self.one()) < 5))", ONE),
+            "before a call that raises": ("self.note(z + self.f())", MAY_RAISE),
+            "before `:=`": ("self.note(z + (k := self.f()))", PLAIN),
+            "in a label": ("yield f'{z}{self.f()}'", PLAIN),
         }.items()
     },
 }

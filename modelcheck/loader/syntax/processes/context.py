@@ -230,15 +230,11 @@ class Flattener(ABC):
         return slot is not None and slot.kind == "local" and slot.name in self.unassigned
 
     def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
-        """Return `hoister.evaluate(message)`, after a read of each name that may have no value."""
+        """Return `hoister.evaluate(message)`, after a read of each global that may not exist."""
         rest = hoister.evaluate(message)
         for name in free_names(rest):
-            if name.id in self.slots:
-                is_bound = not self._may_be_unassigned(name.id)
-            else:
-                is_local = name.id == "self" or name.id in self.sources
-                is_bound = is_local or self.program.resolve(name, self.module) is not None
-            if not is_bound:
+            is_local = name.id == "self" or name.id in self.slots or name.id in self.sources
+            if not is_local and self.program.resolve(name, self.module) is None:
                 hoister.save(name)
         return rest
 

@@ -245,7 +245,8 @@ class Hoister:
             case ast.Name(name) if name in self._assigned:
                 return self.save(node)
             case ast.Name(name) if self._may_be_unassigned(name):
-                self.save(node)  # it raises here, but no frame needs a second copy
+                # It raises here. A temporary would renumber those in stored frames.
+                self.code += self._new(f"{self._module.fresh('_read')} = $0", node)
                 return node
             case ast.Constant() | ast.Name() | ast.Call(ast.Name("super"), []):
                 return node
@@ -299,6 +300,9 @@ class Hoister:
         The rest consists of constants and names, so the caller may evaluate it later or never.
         """
         match node:
+            case ast.Name(name) if self._may_be_unassigned(name):
+                self.save(node)  # it raises before the later parts have an effect
+                return node
             case ast.Constant() | ast.Name():
                 return node
             case ast.JoinedStr(parts):
