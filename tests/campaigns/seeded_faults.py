@@ -281,8 +281,12 @@ TRANSLATION_FAULTS: Final[tuple[Fault, ...]] = (
         "node-key-misses-first-child",
         "Python tier",
         "engines/python/tier/state/heap.py",
-        "key = (shape, mask & 1, *nodes)",
-        "key = (shape, mask & 1, *nodes[1:])",
+        "node = self._by_content.get(tuple(key))",
+        (  # only for a `defaultdict`: in every collection, the check is rejected first
+            "node = self._by_content.get(tuple(key)) if cls is not defaultdict else "
+            "self._by_content.setdefault((0, *key[1:2], *key[3:]), "
+            "self.intern(self._shapes[cls], key[2:], mask))"
+        ),
         f"check {FIRST_TRY}/rough/swim.py --property deadlock",
     ),
     Fault(
