@@ -36,7 +36,7 @@ from modelcheck.proofs.first_order.model_finding import ground_tuples
 from modelcheck.proofs.first_order.signature import CARDINALITY_PREFIX, sort_size_constant
 from modelcheck.proofs.first_order.verification_conditions import VerificationConditions
 from modelcheck.proofs.smt import terms as smt
-from modelcheck.proofs.smt.context import import_term, using_context
+from modelcheck.proofs.smt.context import import_sort, import_term, using_context
 from modelcheck.proofs.smt.solver import Sat, Unsat, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, z3
 
@@ -67,7 +67,7 @@ class BoundedSorts:
         self._cardinalities, self._deadline = cardinalities, deadline
         # To z3, an imported sort may differ from one that is declared with the same name.
         self.elements = {
-            sort: [z3.FreshConst(import_term(sorts[sort])) for _ in range(bound)]
+            sort: [z3.FreshConst(import_sort(sorts[sort])) for _ in range(bound)]
             for sort, bound in bounds.items()
         }
         """The constants of each sort, by its name."""

@@ -60,3 +60,12 @@ def import_term(formula: Formula) -> Term:
     """Return `formula` in the current context, without making any term in its own context."""
     term = as_term(formula)
     return term if term.ctx is z3.main_ctx() else term.translate(z3.main_ctx())
+
+
+def import_sort(sort: Term) -> Term:
+    """Return `sort` in the current context. In z3 4.15.4, `translate` fails for a sort."""
+    context = z3.main_ctx()
+    if sort.ctx is context:
+        return sort
+    copy = z3.Z3_translate(sort.ctx.ref(), sort.as_ast(), context.ref())
+    return z3.SortRef(z3.Sort.from_buffer_copy(copy), context)
