@@ -300,4 +300,5 @@ def test_a_slow_mode_is_noted_once_and_before_the_search_ends(
 @pytest.mark.thorough
 @pytest.mark.parametrize(("flags", "notes"), [("--workers 8", 1), ("--workers 1", 0), ("", 0)])
 def test_a_note_says_that_the_python_engine_ignores_workers(flags: str, notes: int, mc: Mc) -> None:
-    assert mc(f"check bank.py::Bank {flags}").err.count("workers, because the Python") == notes
+    errors = mc(f"check bank.py::Bank {flags}").err
+    assert errors.count("workers, because a search that is not compiled") == notes

@@ -12,7 +12,8 @@ as `BoundedSearch`, nests another:
         solver.add(import_term(formula))  # a copy of the proof's formula
 
 z3 rejects an operation on terms of two contexts, or may crash where `terms.py` skips its checks.
-So keep no term in a module or a global cache, and bring a term into a block only by `import_term`.
+So keep no term in a module or a global cache, and bring a term into a block only by `import_term`,
+or a sort by `import_sort`.
 A term stays valid after its block, since a context is freed only with its last term.  The default
 context is one for the whole process, so only one thread may prove at a time (see `solver.py`).
 
