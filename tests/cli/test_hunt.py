@@ -6,6 +6,7 @@ import json
 import shlex
 from pathlib import Path
 
+import psutil
 import pytest
 
 from modelcheck import check
@@ -251,7 +252,8 @@ def wide(monkeypatch):
 @pytest.mark.usefixtures("long_searches", "wide")
 @pytest.mark.parametrize("engine", ["native", "python"])
 def test_a_search_ends_soon_after_the_find_of_its_hunt(mc, engine):
-    done = mc("check wide.py --memory 1G --time 60 --engine", engine)
+    mebibytes = psutil.Process().memory_info().rss // 2**20 + 1024  # earlier tests count too
+    done = mc(f"check wide.py --memory {mebibytes}M --time 60 --engine", engine)
     assert done.code == 12
     assert "30 steps (from a hunt: may not be the shortest; use --no-hunt" in done.flat_out
     assert "bounded: search stopped at the first violation" in done.flat_out
