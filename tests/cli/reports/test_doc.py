@@ -179,7 +179,7 @@ def test_a_page_documents_a_component_and_its_callbacks(
     assert run(["doc", str(spec)]) == 0
     page = capsys.readouterr().out
     assert CRASH in page
-    assert "| `faults.crashed` | `set[Process]` | Up to `most` processes stop" in page
+    assert "| `faults.crashed` | `set[Process]` | Up to `most` processes crash" in page
 
 
 @pytest.mark.thorough
