@@ -173,10 +173,14 @@ delivered_and_relayed ==
         => p \in faults_crashed \/ q \in delivered \/ "M" \in links_net[p][q]
 
 \* Return whether `process` has delivered `message`.
+\*
+\* Needs any promise but `no_creation`.
 history_has_delivered(process, message) ==
     message \in history_delivered[process]
 
 \* Return whether `process` has broadcast `message`.
+\*
+\* Needs a FIFO order, `causal_order`, `validity` or `validity_when_quiet`.
 history_was_broadcast_by(process, message) == message \in history_sent[process]
 
 \* The history has recorded exactly the broadcast and the deliveries so far.
