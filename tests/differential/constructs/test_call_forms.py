@@ -313,7 +313,16 @@ FORMS = {
 
 @pytest.mark.parametrize("form", FORMS)
 def test_a_form_ends_with_the_log_of_its_generator(form, tmp_path, capsys):
-    body, members, engine = FORMS[form]
+    _assert_same_log(*FORMS[form], tmp_path, capsys)
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the known bug in soundness.md")
+def test_an_unassigned_local_raises_before_a_call_that_never_returns(tmp_path, capsys):
+    body = "yield;if self.log: z = 2;try: self.note(z + self.f());except NameError: self.note(9)"
+    _assert_same_log(body, "def f(self):; self.note(3); raise NameError", None, tmp_path, capsys)
+
+
+def _assert_same_log(body, members, engine, tmp_path, capsys):
     lines = f"{members};@process;def work(self) -> Steps:; {body.replace(';', '; ')}"
     text = HEADER + indent(lines.replace(";", "\n"), "    ") + "\n"
     (path := tmp_path / "spec.py").write_text(text)
