@@ -43,6 +43,9 @@ CALL = "def call(self, f, *xs, **ks):; yield 'call'; yield from f(*xs, **ks)"
 ONE = "def one(self):; self.note(4); yield 'one'; return 1"
 PLAIN = "def f(self):; self.note(3); return 1"
 MAY_RAISE = "def f(self):; self.note(3); if self.items: raise NameError; return 1"
+RAISES = "def f(self):; self.note(3); raise NameError"
+WAITS_AND_RAISES = "def f(self):; self.note(3); yield 'f'; raise NameError"
+SKIPS = "def show(self, n):; yield; self.note(n);def skip(self, g):; yield; return; yield from g"
 BACKWARDS = "for x in reversed(self.items):; yield; self.note(x)"
 
 # The body of the process, other members, and the engine. `;` ends a line.
@@ -306,6 +309,14 @@ FORMS = {
             "before a call that raises": ("self.note(z + self.f())", MAY_RAISE),
             "before `:=`": ("self.note(z + (k := self.f()))", PLAIN),
             "in a label": ("yield f'{z}{self.f()}'", PLAIN),
+            "before a call that never returns": ("self.note(z + self.f())", RAISES),
+            "before a generator that never returns": (
+                "z + (yield from self.f())",
+                WAITS_AND_RAISES,
+            ),
+            "before a choice of those": ("z + (self.f() if self.log else self.f())", RAISES),
+            "in a label that is never complete": ("yield f'{z}{self.f()}'", RAISES),
+            "for a generator that never runs": ("yield from self.skip(self.show(z))", SKIPS),
         }.items()
     },
 }
@@ -314,12 +325,6 @@ FORMS = {
 @pytest.mark.parametrize("form", FORMS)
 def test_a_form_ends_with_the_log_of_its_generator(form, tmp_path, capsys):
     _assert_same_log(*FORMS[form], tmp_path, capsys)
-
-
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the known bug in soundness.md")
-def test_an_unassigned_local_raises_before_a_call_that_never_returns(tmp_path, capsys):
-    body = "yield;if self.log: z = 2;try: self.note(z + self.f());except NameError: self.note(9)"
-    _assert_same_log(body, "def f(self):; self.note(3); raise NameError", None, tmp_path, capsys)
 
 
 def _assert_same_log(body, members, engine, tmp_path, capsys):

@@ -45,7 +45,7 @@ Algorithm: live variable analysis, to turn a generator into a state machine.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Final, NamedTuple, NoReturn, TypeAlias, cast
@@ -224,6 +224,7 @@ class ProcessGraph:
         self.end, self.stopped = Node([]), Node([])
         self._blocks: dict[tuple[object, ...], Node] = {}
         self._calls: dict[Region, Function | None] = {}
+        self._earlier_reads: dict[Region, frozenset[str]] = {}
         self._servers: list[Loop] = []
         context = _Context(None, {ast.Return: lambda: self.end}, lambda _: self.stopped)
         self.entry = self._block(process.body, self.end, context)
@@ -232,9 +233,10 @@ class ProcessGraph:
         self.waits = sorted((x for x in self.nodes if isinstance(x, Wait)), key=Wait.position)
         self._compute_liveness()
         self._check_closures()
-        unbinds = (node for node in self.nodes if isinstance(node, Unbind))
+        unbinds = [node for node in self.nodes if isinstance(node, Unbind)]
         self.unassigned = {name for unbind in unbinds for name in unbind.live_writes()}
         """The locals that some path reads without assigning them."""
+        self.unassigned.update(self._unassigned_operands(unbinds))
         self.is_server = bool(self._servers)
         """Whether the process has a main `while True:` loop; see `inlining._mark_servers`."""
         # The first `yield`s of an iteration of such a loop, where an instance waits for work.
@@ -267,6 +269,18 @@ class ProcessGraph:
                     )
                     hint = "pass the value as a default, as in `lambda x=x: ...`, or build a list"
                     function.module.reject(closure, problem, hint, InvalidLocal)
+
+    def _unassigned_operands(self, unbinds: Sequence[Unbind]) -> Iterator[str]:
+        """Yield the locals that may be unassigned where CPython reads them, but that are not live.
+
+        Hoisting leaves `z` in place in `z + (yield from self.serve())`. If `serve` never returns,
+        no node reads `z`. The same goes for an argument of a generator that is never run.
+        """
+        for call, names in self._earlier_reads.items():
+            for name in names - call.live:
+                starts = [unbind.successors[0] for unbind in unbinds if name in unbind.writes]
+                if call in reachable(Node(starts), lambda node, name=name: name in node.writes):
+                    yield name
 
     def _compute_liveness(self) -> None:
         for node in self.nodes if self.process.nested else ():
@@ -311,9 +325,10 @@ class ProcessGraph:
                 wait = Wait([follow, *throws.values()], label, line, chain, throws, context.loops)
                 # The label is read before the `Wait`, so that the frame need not save its names.
                 return _with_accesses(self._run((), wait), value)
-            case flat.Inlined(_, function, code, result):
+            case flat.Inlined(_, function, code, result, earlier_reads):
                 inner = replace(context, result=result, jumps={ast.Return: lambda: follow})
                 self._calls[call := Region([self._block(code, follow, inner)], follow)] = function
+                self._earlier_reads[call] = earlier_reads
                 return call
             case flat.Unbind(line, names):
                 return Unbind([follow], line, writes={*names})

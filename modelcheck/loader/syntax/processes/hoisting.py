@@ -26,7 +26,7 @@ from typing import Final, TypeVar
 
 from modelcheck.loader.syntax.processes.objects import Objects
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
-from modelcheck.loader.syntax.traversal import child_nodes, of_type
+from modelcheck.loader.syntax.traversal import all_names, child_nodes, of_type, walk
 
 _N = TypeVar("_N", bound=ast.AST)
 
@@ -68,6 +68,8 @@ class Hoister:
         self._is_inlined, self._may_raise = is_inlined, may_raise
         self._may_be_unassigned = may_be_unassigned
         self.code: list[ast.stmt] = []
+        self._kept_names: set[str] = set()
+        """The names that CPython has read by now, but that are left in place to be read later."""
 
     def is_call(self, node: ast.AST) -> bool:
         """Return whether `node` is a call that gets inlined."""
@@ -91,7 +93,14 @@ class Hoister:
         return name
 
     def _new(self, template: str, *parts: ast.AST) -> list[ast.stmt]:
+        # If a call in `parts` never returns, only this mark shows that the names were read.
+        for call in of_type(walk(*parts), ast.Call, ast.YieldFrom):
+            vars(call)["earlier_reads"] = self.earlier_reads(call)
         return self._module.statements(self._line, template, *parts)
+
+    def earlier_reads(self, node: ast.AST) -> frozenset[str]:
+        """Return the names that are left in place, although CPython reads them before `node`."""
+        return frozenset({*vars(node).get("earlier_reads", ()), *self._kept_names})
 
     def _name(self, name: str) -> ast.expr:
         return self._module.expression(self._line, name)
@@ -249,6 +258,7 @@ class Hoister:
                 self.code += self._new(f"{self._module.fresh('_read')} = $0", node)
                 return node
             case ast.Constant() | ast.Name() | ast.Call(ast.Name("super"), []):
+                self._kept_names.update(all_names(node))
                 return node
             case ast.Slice():
                 return self._pinned_parts(node)
@@ -304,6 +314,7 @@ class Hoister:
                 self.save(node)  # it raises before the later parts have an effect
                 return node
             case ast.Constant() | ast.Name():
+                self._kept_names.update(all_names(node))
                 return node
             case ast.JoinedStr(parts):
                 return edited(node, values=[*map(self.evaluate, parts)])

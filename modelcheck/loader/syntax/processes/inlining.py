@@ -347,7 +347,7 @@ def inline_call(
     names = _bind_arguments(process, call, hoister, inner, aliases)
     code += process.block(hoister.code, scope)
     body = inline_body(process, names, line, inner, aliases)
-    return [*code, flat.Inlined(line, function, body, target), *after]
+    return [*code, flat.Inlined(line, function, body, target, hoister.earlier_reads(node)), *after]
 
 
 def _bind_arguments(

@@ -49,6 +49,8 @@ class Inlined(Statement):
     function: Function | None
     code: list[ast.stmt]
     result: ast.expr | None
+    earlier_reads: frozenset[str] = frozenset()
+    """The names that CPython reads before the call, and the flattened code only later."""
 
 
 @dataclass(eq=False)
