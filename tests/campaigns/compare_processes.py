@@ -1,8 +1,9 @@
 """Fuzz processes against real generators: `compare_processes.py --seed K --specs N`.
 
 A seed gives the same programs on every machine. Each one that is rejected or disagrees is printed,
-followed by a tally. The exit code is 1 if there was one. With `--unwinding`, the programs have
-exceptions, `with` and faults, and `--reduce NUMBER` minimises one that fails.
+followed by a tally. The exit code is 1 if there was one, unless it only met one of
+`DOCUMENTED_LIMITS`. With `--unwinding`, the programs have exceptions, `with` and faults, and
+`--reduce NUMBER` minimises one that fails.
 
 Not generated: temporal claims, strong fairness, `unfair=`, `Event`, `Condition`, `@contextmanager`,
 and generator helpers that recurse, take a generator or come from another file. No program is proved
@@ -40,6 +41,17 @@ CHECKED_INTERVAL: Final = 40
 MAX_ENGINE_LINES: Final = 90
 """A longer program can take many seconds to load."""
 GC_THRESHOLD: Final = 100_000
+DOCUMENTED_LIMITS: Final = re.compile(
+    "has a `finally` cannot be left by a jump here|expands to more than 30,000 statements"
+)
+"""The refusals of `docs/errors/MC380.md` that the generator cannot foresee."""
+
+
+def failure_kind(error: Exception) -> str:
+    if not isinstance(error, SpecError):
+        return "different"
+    is_expected = all(DOCUMENTED_LIMITS.search(each.message) for each in error.diagnostics)
+    return "beyond a documented limit" if is_expected else "rejected"
 
 
 def compare_unwinding(text: str, number: int) -> Counter[str]:
@@ -109,7 +121,7 @@ def main(arguments: list[str]) -> int:
         try:
             tally += compare()
         except Exception as error:  # noqa: BLE001  # any exception is a failure to report
-            tally["rejected" if isinstance(error, SpecError) else "different"] += 1
+            tally[failure_kind(error)] += 1
             sys.stdout.write(f"{text}\nseed {options.seed}, spec {number}: {error!r}\n\n")
             sys.stdout.flush()
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
