@@ -19,9 +19,11 @@ pytestmark = pytest.mark.thorough_except(
 
 HEADER = """\
 from collections import deque
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from modelcheck import Spec, Steps, invariant, process
 from modelcheck.components import Lock, Semaphore
+
+ERRORS = (IndexError,)
 
 def total(*xs, start=0):
     for x in xs:
@@ -317,6 +319,52 @@ FORMS = {
             "before a choice of those": ("z + (self.f() if self.log else self.f())", RAISES),
             "in a label that is never complete": ("yield f'{z}{self.f()}'", RAISES),
             "for a generator that never runs": ("yield from self.skip(self.show(z))", SKIPS),
+        }.items()
+    },
+    **{
+        f"{state} local of a context manager in `{use}`": (
+            "yield;try:; with self.cm(): yield;except NameError: self.note(9)",
+            f"@contextmanager;def cm(self):; if {test}: z = 2; {use}; yield;{member}",
+            None,
+        )
+        for state, test in {"unassigned": "self.log", "assigned": "self.items"}.items()
+        for use, member in (("self.note(z)", ""), ("self.note(z + self.f())", RAISES))
+    },
+    **{
+        f"a name that `as` {effect}, {place}": (
+            (
+                f"e = None;yield;for _ in range(1):; {wait}; try: self.table[{key}]"
+                f"; except KeyError as e: {leave};try: {use}"
+                ";except NameError: self.note(9);except ValueError: self.note(8)"
+            ),
+            RAISES if "self.f" in use else "",
+            None,
+        )
+        for effect, key in {"unbinds": 7, "does not unbind": 0}.items()
+        for place, (wait, leave, use) in {
+            "before a call": ("yield", "pass", "(e, self.f())"),
+            "after a `break`": ("pass", "break", "(e, self.f())"),
+            "across a `yield`": ("yield", "pass; yield", "(e,)"),
+            "as a cause": ("yield", "yield", "raise ValueError from e"),
+        }.items()
+    },
+    **{
+        f"a name that `as` {effect} before {place}": (
+            (
+                f"yield;e = 1;{opening}; try: self.table[{key}]"
+                f"; except KeyError as e: self.items[9]; {closing}"
+            ),
+            "",
+            None,
+        )
+        for effect, key in {"unbinds": 7, "does not unbind": 0}.items()
+        for place, (opening, closing) in {
+            "an outer handler": (
+                "try:",
+                "return;except IndexError:; yield; if self.log: self.note(e)",
+            ),
+            "a real one": ("try:", "e = 2;except IndexError: pass;yield;if self.log: self.note(e)"),
+            "a manager ends": ("with suppress(*ERRORS):", "e = 2;yield;if self.log: self.note(e)"),
         }.items()
     },
 }

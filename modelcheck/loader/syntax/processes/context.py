@@ -119,6 +119,8 @@ class Flattener(ABC):
         """The parameters that are known strings, which can be labels."""
         self.slots: dict[str, Slot] = {}
         """The variables that a frame may save, by their unique names."""
+        self.written_names: dict[str, str] = {}
+        """The name that the user gave to each of those; generated variables have none."""
         self.annotations: dict[str, ast.expr] = {}
         """The types that the user gave to locals."""
         self.bounds: dict[str, ast.expr] = {}
@@ -180,6 +182,7 @@ class Flattener(ABC):
     def declare(self, name: str, scope: Scope) -> str:
         """Return the unique name of a local of the innermost caller, which frames may save."""
         unique, depth = self.unique(name, scope.callers[-1].function), len(scope.chain)
+        self.written_names[unique] = name
         self.slots[unique] = Slot(f"call{depth}__{name}" if depth else name, name, depth)
         if scope.managed:  # its frame is not in the chain of `yield from`s
             self.slots[unique] = Slot(f"temp{len(self.slots)}__{name}", name, 0, "temporary")
@@ -226,8 +229,7 @@ class Flattener(ABC):
         )
 
     def _may_be_unassigned(self, name: str) -> bool:
-        slot = self.slots.get(name)
-        return slot is not None and slot.kind == "local" and slot.name in self.unassigned
+        return self.written_names.get(name) in self.unassigned
 
     def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
         """Return `hoister.evaluate(message)`, after a read of each global that may not exist."""

@@ -225,6 +225,7 @@ class ProcessGraph:
         self._blocks: dict[tuple[object, ...], Node] = {}
         self._calls: dict[Region, Function | None] = {}
         self._earlier_reads: dict[Region, frozenset[str]] = {}
+        self._handler_exits: list[Unbind] = []
         self._servers: list[Loop] = []
         context = _Context(None, {ast.Return: lambda: self.end}, lambda _: self.stopped)
         self.entry = self._block(process.body, self.end, context)
@@ -233,7 +234,7 @@ class ProcessGraph:
         self.waits = sorted((x for x in self.nodes if isinstance(x, Wait)), key=Wait.position)
         self._compute_liveness()
         self._check_closures()
-        unbinds = [node for node in self.nodes if isinstance(node, Unbind)]
+        unbinds = [node for node in self.nodes if isinstance(node, Unbind)] + self._handler_exits
         self.unassigned = {name for unbind in unbinds for name in unbind.live_writes()}
         """The locals that some path reads without assigning them."""
         self.unassigned.update(self._unassigned_operands(unbinds))
@@ -274,11 +275,13 @@ class ProcessGraph:
         """Yield the locals that may be unassigned where CPython reads them, but that are not live.
 
         Hoisting leaves `z` in place in `z + (yield from self.serve())`. If `serve` never returns,
-        no node reads `z`. The same goes for an argument of a generator that is never run.
+        no node reads `z`. The same goes for an argument of a generator that is never run. If the
+        call counted as a read, frames would save `z` even where it certainly has a value, and a
+        valid spec would have more states.
         """
         for call, names in self._earlier_reads.items():
-            for name in names - call.live:
-                starts = [unbind.successors[0] for unbind in unbinds if name in unbind.writes]
+            for name in names - call.live:  # liveness has found the others
+                starts = [Node(unbind.successors) for unbind in unbinds if name in unbind.writes]
                 if call in reachable(Node(starts), lambda node, name=name: name in node.writes):
                     yield name
 
@@ -353,6 +356,7 @@ class ProcessGraph:
                 handlers = {error: context.catch(error) for error in errors}
                 # An exception may precede every assignment.
                 caught = Node([*handlers.values()], writes={variable} if variable else set())
+                self._note_unbinding(body, [caught])
                 clauses = {error: context.clause_for(error) for error in errors}
                 return Protected([run, caught], line, run, variable, handlers, clauses)
             case flat.Catch():
@@ -501,6 +505,7 @@ class ProcessGraph:
             case ast.With(items, body):
                 # A context manager may suppress an exception, and so skip any assignment.
                 entry = Node([self._block(body, follow, context), follow])
+                self._note_unbinding(body, [follow])
                 for item in reversed(items):
                     entry = _with_accesses(Node([entry]), item)
                 return entry
@@ -510,10 +515,31 @@ class ProcessGraph:
                 final = self._block(node.finalbody, follow, context)
                 ways = [self._block([*node.body, *node.orelse], final, context)]
                 for handler in node.handlers:
-                    body = self._block(handler.body, final, context)
-                    caught = Node([body], writes={*bound_names([handler])})
+                    caught = self._kept_handler(handler, final, context)
                     ways.append(_with_accesses(caught, handler.type) if handler.type else caught)
-                return Node([*ways, self._block(node.finalbody, Node([]), context)])
+                ways.append(self._block(node.finalbody, Node([]), context))
+                self._note_unbinding(node.body, ways[1:])
+                self._note_unbinding([*node.handlers, *node.orelse], ways[-1:])
+                return Node(ways)
+
+    def _kept_handler(self, node: ast.ExceptHandler, follow: Node, context: _Context) -> Node:
+        """Return the entry of a real `except`, whose name is unassigned once it has been left."""
+
+        def leave(jump: Callable[[], Node]) -> Node:
+            self._note_unbinding([node], [target := jump()])
+            return target
+
+        jumps = {kind: partial(leave, jump) for kind, jump in context.jumps.items()}
+        body = self._block(node.body, leave(lambda: follow), replace(context, jumps=jumps))
+        return Node([body], writes={*bound_names([node])})
+
+    def _note_unbinding(self, code: Sequence[ast.AST], targets: list[Node]) -> None:
+        """Record that the real handlers in `code` may unbind their names on the way to `targets`.
+
+        No edge leads to the new node: a longer path could renumber the frames of saved traces.
+        """
+        names = bound_names(of_type(walk(*code), ast.ExceptHandler))
+        self._handler_exits.append(Unbind(targets, self.process.line, writes={*names}))
 
     def _loop(
         self,

@@ -210,8 +210,8 @@ class _Expander:
         process = self._process(cls, name)
         while (cls, name) not in self.graphs:
             graph = ProcessGraph(process, handles.thrown_exceptions(process))
-            slots = (process.slots[name] for name in graph.unassigned)
-            unassigned = {x.name for x in slots if x.kind == "local"}.union(process.unassigned)
+            found = filter(None, map(process.written_names.get, graph.unassigned))
+            unassigned = {*found, *process.unassigned}
             if len(unassigned) == len(process.unassigned):
                 self.graphs[cls, name] = graph
             else:  # their reads may now reach a handler

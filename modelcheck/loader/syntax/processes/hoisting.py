@@ -11,7 +11,8 @@ Flattening offers each statement to `Hoister.rewrite`, which splits the others:
 The invariant is that whatever CPython evaluates before a hoisted call is still evaluated before it.
 Above, another process may change `self.total` while `price` waits, and the update must be lost here
 as it is in CPython. So each earlier operand is *pinned*: saved in a temporary, unless its value
-cannot change. Later operands stay in place.
+cannot change. Later operands stay in place. A hoisted call has the attribute `earlier_reads`, with
+the names before it that needed no temporary, since reading one of them may raise.
 
 A short-circuit operator becomes an `if`, so that a call runs only when it would have. A test `if a
 and b:` is split into two nested `if`s. Both have the same statement objects as their `else`, and
@@ -68,7 +69,7 @@ class Hoister:
         self._is_inlined, self._may_raise = is_inlined, may_raise
         self._may_be_unassigned = may_be_unassigned
         self.code: list[ast.stmt] = []
-        self._kept_names: set[str] = set()
+        self._deferred_reads: set[str] = set()
         """The names that CPython has read by now, but that are left in place to be read later."""
 
     def is_call(self, node: ast.AST) -> bool:
@@ -93,14 +94,15 @@ class Hoister:
         return name
 
     def _new(self, template: str, *parts: ast.AST) -> list[ast.stmt]:
-        # If a call in `parts` never returns, only this mark shows that the names were read.
-        for call in of_type(walk(*parts), ast.Call, ast.YieldFrom):
+        code = self._module.statements(self._line, template, *parts)
+        # If a call never returns, only this mark shows that the names were read.
+        for call in of_type(walk(*code), ast.Call, ast.YieldFrom):
             vars(call)["earlier_reads"] = self.earlier_reads(call)
-        return self._module.statements(self._line, template, *parts)
+        return code
 
     def earlier_reads(self, node: ast.AST) -> frozenset[str]:
         """Return the names that are left in place, although CPython reads them before `node`."""
-        return frozenset({*vars(node).get("earlier_reads", ()), *self._kept_names})
+        return frozenset({*vars(node).get("earlier_reads", ()), *self._deferred_reads})
 
     def _name(self, name: str) -> ast.expr:
         return self._module.expression(self._line, name)
@@ -258,7 +260,7 @@ class Hoister:
                 self.code += self._new(f"{self._module.fresh('_read')} = $0", node)
                 return node
             case ast.Constant() | ast.Name() | ast.Call(ast.Name("super"), []):
-                self._kept_names.update(all_names(node))
+                self._deferred_reads.update(all_names(node))
                 return node
             case ast.Slice():
                 return self._pinned_parts(node)
@@ -314,7 +316,7 @@ class Hoister:
                 self.save(node)  # it raises before the later parts have an effect
                 return node
             case ast.Constant() | ast.Name():
-                self._kept_names.update(all_names(node))
+                self._deferred_reads.update(all_names(node))
                 return node
             case ast.JoinedStr(parts):
                 return edited(node, values=[*map(self.evaluate, parts)])

@@ -21,8 +21,8 @@ by the argument, with its variable parts pinned (see `hoisting`). So `self` in t
 
 Later passes need some facts about the code as it was written. These are extra attributes of its
 nodes, which `clone` preserves: `site`, `text` and `written_name` (`_mark_sites`), `is_server`
-(`_mark_servers`), `is_receiver` (a use of an alias) and `is_guard` (a generated check, which no
-handler may catch).
+(`_mark_servers`), `earlier_reads` (see `hoisting`), `is_receiver` (a use of an alias) and
+`is_guard` (a generated check, which no handler may catch).
 """
 
 from __future__ import annotations

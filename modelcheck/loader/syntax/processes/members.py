@@ -435,6 +435,7 @@ class ProcessEmitter:
             if len(uses) == all_names(root).count(name):  # no inner scope has that name too
                 fold_keywords(root, name, {})
         self._check_reads(root)
+        self._reset_handler_names(root)
         # Flattening removed the annotations, so declare the locals that this step assigns.
         stored, line = {*bound_names(generators.own_nodes(root))}, targets[0][0].line
         annotated = [name for name in self.process.annotations if name in stored]
@@ -461,6 +462,15 @@ class ProcessEmitter:
             elif isinstance(name.ctx, ast.Load) and name not in saved:
                 checked[name] = ast.copy_location(module.expression(name.lineno, read), name)
         substitute(code, checked)
+
+    def _reset_handler_names(self, code: ast.Module) -> None:
+        """Make a real `except` leave the sentinel in its name, since a frame may save that."""
+        for handler in of_type(generators.own_nodes(code), ast.ExceptHandler):
+            if (name := handler.name) in self._checks:
+                handler.name = self.module.fresh("_error")
+                template = f"{name} = {handler.name}\ntry: 0\nfinally: {name} = {self._sentinel}()"
+                store, cleanup = self.module.statements(handler.lineno, template)
+                handler.body = [store, edited(cleanup, body=handler.body)]
 
 
 def _quote_annotations(members: Iterable[ast.AnnAssign | ast.FunctionDef]) -> None:
