@@ -288,6 +288,22 @@ FORMS = {
         "def f(self, **ks):; for k, v in ks.items(): self.note(v)",
         None,
     ),
+    "a cause that no handler has unbound": (
+        (
+            "e = None;try:; yield; if self.log: raise KeyError;except KeyError as e: return"
+            ";try:; yield; raise ValueError from e;except ValueError: self.note(8)"
+        ),
+        "",
+        "native",
+    ),
+    "a manager's local with the name of a captured one": (
+        (
+            "old = 2;def get(): return old;with self.cm(): yield"
+            ";try: self.note(get());except UnboundLocalError: pass"
+        ),
+        "@contextmanager;def cm(self):; if self.items: old = 1; yield; self.note(old)",
+        None,
+    ),
     "try-lock": (
         (
             "for _ in range(2):; yield; if self.lock.acquire(blocking=False): self.note(1)"
@@ -373,6 +389,16 @@ FORMS = {
 @pytest.mark.parametrize("form", FORMS)
 def test_a_form_ends_with_the_log_of_its_generator(form, tmp_path, capsys):
     _assert_same_log(*FORMS[form], tmp_path, capsys)
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the known bug in soundness.md")
+def test_an_inner_handler_unbinds_the_name_of_an_outer_one(tmp_path, capsys):
+    body = (
+        "try:; yield; raise KeyError;except KeyError as e:"
+        "; try:;  yield;  raise KeyError; except KeyError as e: pass"
+        "; try: (e,); except NameError: self.note(9)"
+    )
+    _assert_same_log(body, "", None, tmp_path, capsys)
 
 
 def _assert_same_log(body, members, engine, tmp_path, capsys):

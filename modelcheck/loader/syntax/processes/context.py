@@ -119,8 +119,11 @@ class Flattener(ABC):
         """The parameters that are known strings, which can be labels."""
         self.slots: dict[str, Slot] = {}
         """The variables that a frame may save, by their unique names."""
-        self.written_names: dict[str, str] = {}
-        """The name that the user gave to each of those; generated variables have none."""
+        self.stable_names: dict[str, str] = {}
+        """For each local that the user wrote, a name that is the same in every flattening.
+
+        `unassigned` has these names. Locals of different helpers may share one.
+        """
         self.annotations: dict[str, ast.expr] = {}
         """The types that the user gave to locals."""
         self.bounds: dict[str, ast.expr] = {}
@@ -182,10 +185,11 @@ class Flattener(ABC):
     def declare(self, name: str, scope: Scope) -> str:
         """Return the unique name of a local of the innermost caller, which frames may save."""
         unique, depth = self.unique(name, scope.callers[-1].function), len(scope.chain)
-        self.written_names[unique] = name
+        self.stable_names[unique] = name
         self.slots[unique] = Slot(f"call{depth}__{name}" if depth else name, name, depth)
         if scope.managed:  # its frame is not in the chain of `yield from`s
             self.slots[unique] = Slot(f"temp{len(self.slots)}__{name}", name, 0, "temporary")
+            self.stable_names[unique] = f"{scope.callers[-1].function.node.name}.{name}"
         return unique
 
     def temporary(self, *sources: ast.expr) -> str:
@@ -229,7 +233,7 @@ class Flattener(ABC):
         )
 
     def _may_be_unassigned(self, name: str) -> bool:
-        return self.written_names.get(name) in self.unassigned
+        return self.stable_names.get(name) in self.unassigned
 
     def evaluate(self, message: ast.expr, hoister: Hoister) -> ast.expr:
         """Return `hoister.evaluate(message)`, after a read of each global that may not exist."""
@@ -259,8 +263,13 @@ class Flattener(ABC):
         """Return the classes that `code` may raise and a real `try` around it must catch."""
         if functions := self.functions_used(code):  # the analysis knows only their written names
             code = ast.Module([code, *functions], [])  # pyright: ignore[reportArgumentType]  # pyrefly: ignore[bad-argument-type]
-        slots = map(self.slots.get, generators.read_names(code)) if self.unassigned else ()
-        unbound = [UnboundLocalError for slot in slots if slot and slot.name in self.unassigned]
+        names = generators.read_names(code) & self.slots.keys() if self.unassigned else ()
+        # A variable that only shares the name counts too, as in the frames of saved traces.
+        unbound = [
+            UnboundLocalError
+            for name in names
+            if self._may_be_unassigned(name) or self.slots[name].name in self.unassigned
+        ]
         return self.exceptions.to_catch(code, scope.blocks, unbound)
 
     def protect(self, node: ast.stmt, code: list[ast.stmt], scope: Scope) -> list[ast.stmt]:

@@ -46,6 +46,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Final, NamedTuple, NoReturn, TypeAlias, cast
@@ -224,7 +225,7 @@ class ProcessGraph:
         self.end, self.stopped = Node([]), Node([])
         self._blocks: dict[tuple[object, ...], Node] = {}
         self._calls: dict[Region, Function | None] = {}
-        self._earlier_reads: dict[Region, frozenset[str]] = {}
+        self._earlier_reads: dict[Node, AbstractSet[str]] = {}
         self._handler_exits: list[Unbind] = []
         self._servers: list[Loop] = []
         context = _Context(None, {ast.Return: lambda: self.end}, lambda _: self.stopped)
@@ -275,14 +276,14 @@ class ProcessGraph:
         """Yield the locals that may be unassigned where CPython reads them, but that are not live.
 
         Hoisting leaves `z` in place in `z + (yield from self.serve())`. If `serve` never returns,
-        no node reads `z`. The same goes for an argument of a generator that is never run. If the
-        call counted as a read, frames would save `z` even where it certainly has a value, and a
-        valid spec would have more states.
+        no node reads `z`. The same goes for an argument of a generator that is never run, and for
+        the cause of a `raise`. If these counted as reads, frames would save `z` even where it
+        certainly has a value, and a valid spec would have more states.
         """
-        for call, names in self._earlier_reads.items():
-            for name in names - call.live:  # liveness has found the others
+        for reader, names in self._earlier_reads.items():
+            for name in names - reader.live:  # liveness has found the others
                 starts = [Node(unbind.successors) for unbind in unbinds if name in unbind.writes]
-                if call in reachable(Node(starts), lambda node, name=name: name in node.writes):
+                if reader in reachable(Node(starts), lambda node, name=name: name in node.writes):
                     yield name
 
     def _compute_liveness(self) -> None:
@@ -350,7 +351,9 @@ class ProcessGraph:
             case flat.Throw(line, error, value, statement):
                 target = self._raise(cast("Error", error), value, line, context)
                 self._noted(target, cast("Error", error), _written_line(statement, line), context)
-                return _with_accesses(self._run((), target), value)
+                throw = _with_accesses(self._run((), target), value)
+                self._earlier_reads[throw] = read_names(statement)  # its cause is left out
+                return throw
             case flat.Protected(line, body, errors):
                 run, variable = self._whole(body, follow, context), context.variable
                 handlers = {error: context.catch(error) for error in errors}
@@ -513,25 +516,27 @@ class ProcessGraph:
                 # An exception may precede every assignment of the body.
                 node = cast("ast.Try", node)
                 final = self._block(node.finalbody, follow, context)
-                ways = [self._block([*node.body, *node.orelse], final, context)]
-                for handler in node.handlers:
-                    caught = self._kept_handler(handler, final, context)
-                    ways.append(_with_accesses(caught, handler.type) if handler.type else caught)
-                ways.append(self._block(node.finalbody, Node([]), context))
-                self._note_unbinding(node.body, ways[1:])
-                self._note_unbinding([*node.handlers, *node.orelse], ways[-1:])
-                return Node(ways)
+                body = self._block([*node.body, *node.orelse], final, context)
+                handlers = [self._kept_handler(each, final, context) for each in node.handlers]
+                unwinding = self._block(node.finalbody, Node([]), context)
+                self._note_unbinding(node.body, [*handlers, unwinding])
+                self._note_unbinding([*node.handlers, *node.orelse], [unwinding])
+                return Node([body, *handlers, unwinding])
 
     def _kept_handler(self, node: ast.ExceptHandler, follow: Node, context: _Context) -> Node:
         """Return the entry of a real `except`, whose name is unassigned once it has been left."""
+        exits = [follow]
 
-        def leave(jump: Callable[[], Node]) -> Node:
-            self._note_unbinding([node], [target := jump()])
-            return target
+        def record(jump: Callable[[], Node]) -> Node:
+            exits.append(jump())
+            return exits[-1]
 
-        jumps = {kind: partial(leave, jump) for kind, jump in context.jumps.items()}
-        body = self._block(node.body, leave(lambda: follow), replace(context, jumps=jumps))
-        return Node([body], writes={*bound_names([node])})
+        jumps = {kind: partial(record, jump) for kind, jump in context.jumps.items()}
+        body = self._block(node.body, follow, replace(context, jumps=jumps))
+        reached = reachable(body, exits.__contains__)
+        self._note_unbinding([node], [target for target in exits if target in reached])
+        caught = Node([body], writes={*bound_names([node])})
+        return _with_accesses(caught, node.type) if node.type else caught
 
     def _note_unbinding(self, code: Sequence[ast.AST], targets: list[Node]) -> None:
         """Record that the real handlers in `code` may unbind their names on the way to `targets`.

@@ -210,7 +210,7 @@ class _Expander:
         process = self._process(cls, name)
         while (cls, name) not in self.graphs:
             graph = ProcessGraph(process, handles.thrown_exceptions(process))
-            found = filter(None, map(process.written_names.get, graph.unassigned))
+            found = filter(None, map(process.stable_names.get, graph.unassigned))
             unassigned = {*found, *process.unassigned}
             if len(unassigned) == len(process.unassigned):
                 self.graphs[cls, name] = graph

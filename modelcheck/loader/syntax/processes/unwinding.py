@@ -177,8 +177,7 @@ def _is_valid_cause(process: Flattener, cause: ast.expr, scope: Scope) -> bool:
     nodes = walk(*scope.body)
     binders = [node for node in nodes if cause.id in bound_names([node])]
     handlers = of_type(binders, ast.ExceptHandler)
-    statements = () if handlers else scope.body  # a handler unbinds its name as it ends
-    earlier = (x for x in of_type(statements, ast.Assign) if x.lineno < cause.lineno)
+    earlier = (x for x in of_type(scope.body, ast.Assign) if x.lineno < cause.lineno)
     is_bound = (
         not binders
         or any(x.lineno <= cause.lineno <= (x.end_lineno or x.lineno) for x in handlers)
