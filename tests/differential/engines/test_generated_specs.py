@@ -55,7 +55,8 @@ class Tally:
 def load_generated(generated: GeneratedSpec, folder: Path) -> LoadedSpec:
     path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
-    return lower(load_spec_file(path, {}), generated.name)
+    # As `mc` does, ignore the `str` of a local that gets a growing string. No fixed spec has one.
+    return lower(load_spec_file(path, {}), generated.name, may_ignore_annotations=IS_FUZZING)
 
 
 def compare_semantics(generated: GeneratedSpec, folder: Path, tally: Tally) -> None:
