@@ -184,7 +184,7 @@ class DictCount(Spec):
         if sum(1 for v in self.nodes[p].votes.values() if v) > F:
             self.nodes[p].is_done = True
 """
-NO_DEADLINE: Final = Deadline.after(3600)
+NO_DEADLINE: Final = Deadline(None)
 TEXTBOOK: Final = Path(__file__).with_name("node_specs")
 BRACHA: Final = Path(__file__).parents[3] / "specs" / "bracha_broadcast.py"
 

@@ -25,7 +25,7 @@ STYLES: Final = (
     *("CausalSelf", "CausalSeparate", "IsisRecords"),
     *("SeqLog", "SeqUnion", "SeqEnum", "SeqSentinel", "SeqList"),
 )
-NO_DEADLINE: Final = Deadline.after(3600)
+NO_DEADLINE: Final = Deadline(None)
 
 
 def load(name: str) -> PreparedSpec:
