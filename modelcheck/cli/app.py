@@ -88,7 +88,7 @@ class _LazyGroup(click.Group):
 
 @click.group(
     cls=_LazyGroup,
-    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+    context_settings={"help_option_names": ["--help", "-h"], "max_content_width": 100},
     epilog="`mc COMMAND --help` shows examples.",
 )
 @click.version_option(__version__, prog_name="mc")
