@@ -23,7 +23,8 @@ from modelcheck.engines.python.transition_system import successors
 from modelcheck.engines.replay import AcceptedTrace, replay_trace
 from modelcheck.report.trace_formats.itf import render_itf
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace
-from modelcheck.runner.spec_loading import prepare_single_spec
+from modelcheck.runner.spec_loading import load_target, prepare_single_spec, resolve_single_target
+from modelcheck.runner.speculation import prepare_compiled
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 
@@ -126,7 +127,9 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
         path.write_text(generated.text, encoding="utf-8")
         spec = f"{path}::{generated.name}"
         try:
-            prepared = prepare_single_spec(spec, ())
+            # As in `mc check`, with presumptions, which decide how a string is stored.
+            file, (cls,) = load_target(target := resolve_single_target(spec), ())
+            prepared = prepare_compiled(target, (), file, cls, "this test")
         except SpecError:
             return
         steps, options = [], initial_states(prepared.program)
