@@ -13,7 +13,20 @@ pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs bash")
 
 ROOT = Path(__file__).parents[2]
 SCRIPTS = (".ci/run", ".ci/steps.sh", "tests/run", "tests/release", "tests/newest-python")
-UTILITIES = ("bash", "date", "dirname", "env", "id", "mktemp", "rm", "sh", "tr")
+UTILITIES = (
+    "bash",
+    "cp",
+    "date",
+    "dirname",
+    "env",
+    "grep",
+    "id",
+    "mktemp",
+    "rm",
+    "sed",
+    "sh",
+    "tr",
+)
 TOOLS = ("ruff", "lint-imports", "pyrefly", "pytest", "pyright", "mc", "uv", "python", "ln")
 PROGRAMS = ("cc", "chromium", "dot", "fish", "ip", "java", "redis-server", "zsh", "python3.15")
 
@@ -108,7 +121,10 @@ def test_a_wrong_argument_prints_the_usage(run_script, words):
     assert (code, output.split()[:2]) == (2, ["usage:", words[0]])
 
 
-def test_a_release_runs_everything(run_script, stub):
+def test_a_release_runs_everything(run_script, stub, write, tmp_path):
+    write("tests/test_generated.py", "from hypothesis import given\n")
+    write("tests/test_written.py", "import json\n")
+    write(manifest := "specs/perfect_failure_detector.toml", (ROOT / manifest).read_text("utf-8"))
     for tool in ("pytest", "mc"):
         stub(f"build/lowest/bin/{tool}", "echo with the lowest versions")
     code, output = run_script("tests/release")
@@ -118,3 +134,7 @@ def test_a_release_runs_everything(run_script, stub):
         assert any(ran in line for line in output.splitlines() if line.startswith("ran "))
     assert "compare_with_release.py" in output
     assert output.count("with the lowest versions") == 2
+    assert "test_generated.py" in output
+    assert "test_written.py" not in output
+    proved = 'proved = ["detected_within_two_rounds", "evaluation"]'
+    assert proved in (tmp_path / "build/lowest" / manifest).read_text("utf-8")
