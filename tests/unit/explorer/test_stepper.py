@@ -92,7 +92,10 @@ def test_a_walk_agrees_with_the_interpreter_and_survives_saving(path: Path) -> N
         disabled = {(each.action, each.process) for each in position.disabled}
         listed = {name for name, _ in enabled | disabled}
         assert listed.union(faults, *process_actions) == {*stepper.action_indexes}
-        assert all(listed & actions for actions in process_actions)
+        values = dict(zip(stepper.module.field_names(), position.state, strict=True))
+        for process, actions in zip(stepper.module.processes, process_actions, strict=True):
+            waiting = {each.place.action for each in process.instances(values[process.name])}
+            assert listed & actions == waiting - {None}  # An instance that has ended has none.
         assert not {each for each in enabled & disabled if each[1] is not None}
         assert not [each for each in position.claims if each.is_violated]
     recorded = with_events(stepper.spec, end.trace)
