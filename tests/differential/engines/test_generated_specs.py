@@ -21,7 +21,7 @@ from support.oracles.semantics_comparison import DisagreementError, SemanticsCom
 
 from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 pytestmark = pytest.mark.thorough_except(
     "test_the_three_semantics_agree_on_generated_specs_that_cover_the_ir"
@@ -40,7 +40,7 @@ MEAN_STATES: Final = SAMPLE_SIZE // 2
 MAX_REJECTED: Final = 0.1
 """The largest fraction of specs that may be rejected."""
 ACCEPTABLE_CODES: Final = tuple(f"MC{number}" for number in range(180, 200))
-"""The only acceptable rejections: the rules on aliasing, order, symmetry, ghosts and bags."""
+"""The acceptable rejections: the rules on aliasing, order, symmetry, ghosts and bags."""
 
 
 @dataclass
@@ -59,13 +59,19 @@ def load_generated(generated: GeneratedSpec, folder: Path) -> LoadedSpec:
     return lower(load_spec_file(path, {}), generated.name, may_ignore_annotations=IS_FUZZING)
 
 
+def is_acceptable(rejection: Diagnostic) -> bool:
+    # The generator does not know that the path in `max(path, default=...)` has a choice.
+    has_choice = "with the choice assigned to a local" in repr(rejection)
+    return rejection.code in ACCEPTABLE_CODES or (IS_FUZZING and has_choice)
+
+
 def compare_semantics(generated: GeneratedSpec, folder: Path, tally: Tally) -> None:
     """Compare the three semantics on a spec, and update `tally`."""
     try:
         spec = load_generated(generated, folder)
     except SpecError as error:
         codes = sorted({each.code for each in error.diagnostics})
-        unexpected = [each for each in error.diagnostics if each.code not in ACCEPTABLE_CODES]
+        unexpected = [each for each in error.diagnostics if not is_acceptable(each)]
         assert not unexpected, f"{unexpected[0].code}: {unexpected[0].message}\n{generated.text}"
         tally.refused[codes[0]] += 1
         return
