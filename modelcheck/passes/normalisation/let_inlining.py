@@ -269,7 +269,7 @@ def fold_selects(
         type_ = unbounded_join(op.value.type, else_value.type)
         select = ex.Conditional(test, op.value, else_value, type_, span=op.span)
         replacement = ex.Local(op.name, type_)
-        rewrite_uses = partial(_replace_selects, test, replacement)
+        rewrite_uses = partial(_replace_selects, test, else_value, replacement)
         rewritten[index] = replace(op, value=select, path=())
         rewritten[index + 1 :] = [_map_exprs(user, rewrite_uses) for user in rewritten[index + 1 :]]
         new_results = [rewrite_uses(result) for result in new_results]
@@ -287,9 +287,15 @@ def _common_else_value(name: str, test: Expr, exprs: Sequence[Expr]) -> Expr | N
     return else_value if expr_properties.is_trivial(else_value) else None
 
 
-def _replace_selects(test: Expr, replacement: ex.Local, expr: Expr) -> Expr:
-    name = replacement.name
-    return rewrite(expr, lambda part: replacement if _is_select_of(part, name, test) else part)
+def _replace_selects(test: Expr, else_value: Expr, replacement: ex.Local, expr: Expr) -> Expr:
+    """Replace each `n if test else else_value` by `n`, the `replacement`."""
+
+    def fold(part: Expr) -> Expr:
+        # A replacement turns `(n if test else a) if test else b` into a select that must stay.
+        is_folded = _is_select_of(part, replacement.name, test) and part.otherwise == else_value
+        return replacement if is_folded else part
+
+    return rewrite(expr, fold)
 
 
 def _is_select_of(node: Node, name: str, test: Expr) -> TypeGuard[ex.Conditional]:
