@@ -291,7 +291,7 @@ def _replace_selects(test: Expr, else_value: Expr, replacement: ex.Local, expr: 
     """Replace each `n if test else else_value` by `n`, the `replacement`."""
 
     def fold(part: Expr) -> Expr:
-        # A replacement turns `(n if test else a) if test else b` into a select that must stay.
+        # `(n if test else a) if test else b` becomes a select too, which stays unless `b` is `a`.
         is_folded = _is_select_of(part, replacement.name, test) and part.otherwise == else_value
         return replacement if is_folded else part
 
