@@ -96,6 +96,8 @@ def count_calls(words: list[str], interrupted_at: int = 0) -> int:
     ],
     ids=["python", "native", "simulate", "sweep", "prove", "bmc"],
 )
+# An interrupt between `open` and its `with` leaves the file to the garbage collector.
+@pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 def test_an_interrupt_at_any_call_is_reported(
     ring: str, words: Callable[[str], list[str]], capsys: pytest.CaptureFixture[str]
 ) -> None:
