@@ -47,9 +47,10 @@ from modelcheck.compiler.lowering.core.context import (
 )
 from modelcheck.compiler.lowering.declarations import spec_class as spec_classes
 from modelcheck.compiler.processes import as_held_object, with_saved_locals
-from modelcheck.compiler.references.inlining import writes_in_expressions
+from modelcheck.compiler.references.inlining import with_distinct_sites, writes_in_expressions
 from modelcheck.compiler.references.record_updates import eliminate_record_places, has_record_places
 from modelcheck.compiler.release_history import Fallback, Imitation, ReleaseHistory
+from modelcheck.compiler.rewrites.function_map import map_functions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, Typed
 from modelcheck.ir.traversal import is_expr
@@ -209,7 +210,22 @@ def _resolve_aliases(
         if not writes_in_expressions(with_all_claim_bodies(resolved)):
             module = resolved
             aliases = check_aliasing(with_all_claim_bodies(module), graph, is_precise=is_precise)
+    # This comes last, so that a spec that compiles without it keeps its IR.
+    if is_precise and _alias_violations(aliases):
+        from modelcheck.compiler.references import key_propagation, selection  # start-up time
+
+        saved = map_functions(original, selection.with_saved_zip_operands)
+        if saved != original:
+            resolved = key_propagation.resolve_references_by_keys(saved)
+            module = module if writes_in_expressions(with_all_claim_bodies(resolved)) else resolved
+        aliases = _check_distinct_sites(module, graph)
     return module, aliases
+
+
+def _check_distinct_sites(module: Typed, graph: CallGraph) -> tuple[Diagnostic, ...]:
+    """Run the precise alias analysis, with the inlined copies of a helper told apart."""
+    distinct = with_distinct_sites(with_all_claim_bodies(module))
+    return check_aliasing(distinct, graph, is_precise=True)
 
 
 # --- Stage 3: objects that a process holds across a `yield`.
@@ -253,7 +269,7 @@ def _with_keyed_frames(module: Typed, context: LoweringContext, graph: CallGraph
     context.classes.update(keyed.classes())
     context.inference.is_speculative = True
     checked = with_all_claim_bodies(result)
-    aliases = check_aliasing(checked, graph, is_precise=True)
+    aliases = _check_distinct_sites(result, graph)
     violations = _run_checks(checked, graph, aliases, context)
     result = validity_checks.with_presumptions(frames.without_marks(result), keyed)
     return Checked(result, violations)

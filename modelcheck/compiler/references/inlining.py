@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.compiler.lowering.core.effects import (
@@ -18,11 +19,19 @@ from modelcheck.compiler.lowering.core.effects import (
     may_return_alias,
 )
 from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
+from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, Literal, Local
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import expand_statements, has_node, rename, return_in_loop
+from modelcheck.ir.traversal import (
+    Node,
+    expand_statements,
+    has_node,
+    rename,
+    replace_children,
+    return_in_loop,
+)
 from modelcheck.ir.writes import writes
 from modelcheck.source.span import Span
 
@@ -115,6 +124,24 @@ def _without_returns(body: Body, store: Callable[[Expr | None], Body], tail: Bod
             case _:
                 result.append(statement)
     return tuple(result)
+
+
+def with_distinct_sites(module: Typed) -> Typed:
+    """Return an equal module in which no two statements of a function share a node.
+
+    The alias analysis identifies an allocation site by its node.  The inlined copies of a helper
+    share those without variables, such as `set()`, and so would seem to allocate one object.
+    Within a statement a shared node stays shared, since it may stand for one evaluation.
+    """
+
+    def copy(copies: dict[int, Node], node: Node) -> Node:
+        if isinstance(node, Stmt):
+            return replace(replace_children(node, partial(copy, {})))
+        if id(node) not in copies:
+            copies[id(node)] = replace(replace_children(node, partial(copy, copies)))
+        return copies[id(node)]
+
+    return map_functions(module, lambda function: map_body(function, partial(copy, {})))
 
 
 def writes_in_expressions(module: Typed) -> bool:

@@ -20,13 +20,20 @@ from modelcheck.compiler.lowering.core.access_paths import (
     source_place,
 )
 from modelcheck.compiler.lowering.core.effects import is_mutable_inside, may_return_alias
+from modelcheck.compiler.lowering.primitives.iterator_builtins import INDEX_VARIABLE
 from modelcheck.compiler.references.key_lists import as_key_list, places_of
-from modelcheck.compiler.references.variables import NameSupply, is_value_of_locals, local_names
+from modelcheck.compiler.references.variables import (
+    NameSupply,
+    bound_names,
+    is_value_of_locals,
+    local_names,
+    replace_nodes,
+)
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.stmt import Stmt
-from modelcheck.ir.traversal import Node, find_nodes, rename, walk
+from modelcheck.ir.traversal import Node, find_nodes, has_node, rename, walk
 from modelcheck.ir.type_relations import element_type, union_members
 from modelcheck.ir.types import INT, IntType, IterableType, ListType, MapType, TupleType, is_mutable
 from modelcheck.ir.writes import repeating_statements, writes
@@ -174,6 +181,53 @@ def loop_over_keys(loop: st.For, names: NameSupply) -> KeyedLoop | None:
     )
     keyed = st.For((key,), False, iterable, (*bindings, *loop.body), span=loop.span)
     return KeyedLoop(keyed, tuple(place for place in places if place is not None))
+
+
+def with_saved_zip_operands(function: st.Function) -> st.Function:
+    """Save operands like the `BITS` of `zip(self.nodes, BITS)` in locals, which gives them places.
+
+    `loop_over_keys` needs a place for every operand.
+    """
+    names = NameSupply(function)
+
+    def rewrite(body: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
+        out: list[Stmt] = []
+        for statement in body:
+            match statement:
+                case st.If(_, then, otherwise):
+                    out.append(replace(statement, then=rewrite(then), otherwise=rewrite(otherwise)))
+                case st.For(iterable=iterable):
+                    operands = filter(_is_fixed_list, _zip_operands(iterable))
+                    saved: dict[Expr, Expr] = {x: names.save(x, "items", out) for x in operands}
+                    iterable = replace_nodes(iterable, saved)
+                    out.append(replace(statement, iterable=iterable, body=rewrite(statement.body)))
+                case _:
+                    out.append(statement)
+        return tuple(out)
+
+    return replace(function, body=rewrite(function.body))
+
+
+def _zip_operands(iterable: Expr) -> list[Expr]:
+    """Return the lists that `iterable` zips, if it is a `zip` with mutable items.
+
+    An operand that binds names may be a lazy generator, or give a name another meaning.
+    """
+    match iterable:
+        case ex.ListComprehension(
+            ex.MakeTuple(items), (ex.Generator((index,), False, ex.Range(), ()),)
+        ) if index == INDEX_VARIABLE and is_mutable_inside(element_type(iterable.type)):
+            operands = [item.operand for item in items if isinstance(item, ex.Index)]
+            return [] if any(map(bound_names, operands)) else operands
+        case _:
+            return []
+
+
+def _is_fixed_list(items: Expr) -> bool:
+    """Return whether `zip`, which reads `items` lazily, gets what a copy before the loop has."""
+    variables = find_nodes((ex.Local, ex.FieldRead), items)
+    types = (element_type(items.type), *(variable.type for variable in variables))
+    return not has_node(ex.Call, items) and not any(map(is_mutable_inside, types))
 
 
 def loop_over_key_list(loop: st.For, names: NameSupply) -> KeyedLoop | None:

@@ -20,12 +20,18 @@ _Code = TypeVar("_Code", ast.FunctionDef, ast.Module)
 _ITERATOR_BUILTINS: Final = (zip, map, filter, enumerate, reversed)
 
 
-def inline_iterators(definition: _Code, namespace: Mapping[str, object]) -> _Code:
-    """Return a rewritten copy of `definition`, or itself if it has no such local."""
-    if not any(_candidates(definition, namespace)):
+def inline_iterators(
+    definition: _Code, namespace: Mapping[str, object], *, is_extended: bool = False
+) -> _Code:
+    """Return a rewritten copy of `definition`, or itself if it has no such local.
+
+    With `is_extended`, the read may also be in one of the `_leading_operands`.  The Python tier does
+    without that, since the rewrite decides which orders it stores, and so its released counts.
+    """
+    if not any(_candidates(definition, namespace, is_extended=is_extended)):
         return definition
     result = deepcopy(definition)
-    while found := next(_candidates(result, namespace), None):
+    while found := next(_candidates(result, namespace, is_extended=is_extended), None):
         block, assignment, use = found
         block.remove(assignment)
         _Replacer(use, assignment.value).visit(result)
@@ -33,12 +39,12 @@ def inline_iterators(definition: _Code, namespace: Mapping[str, object]) -> _Cod
 
 
 def _candidates(
-    definition: ast.AST, namespace: Mapping[str, object]
+    definition: ast.AST, namespace: Mapping[str, object], *, is_extended: bool
 ) -> Iterator[tuple[list[ast.stmt], ast.Assign, ast.Name]]:
     if not isinstance(definition, ast.FunctionDef):  # other modules may read a global
         for node in ast.iter_child_nodes(definition):
             if isinstance(node, ast.ClassDef | ast.FunctionDef):
-                yield from _candidates(node, namespace)
+                yield from _candidates(node, namespace, is_extended=is_extended)
         return
     nodes = walk(definition)
     parents = (node for node in nodes if not isinstance(node, ast.expr))
@@ -48,7 +54,7 @@ def _candidates(
             match first:
                 case ast.Assign([ast.Name(name)], value) if _is_iterator(value, namespace):
                     uses = [node for node in nodes if getattr(node, "id", None) == name]
-                    use = _first_evaluated(second, name)
+                    use = _first_evaluated(second, name, is_extended=is_extended)
                     if use and {*uses} == {first.targets[0], use} and not _has_outer_names(nodes):
                         yield block, first, use
                 case _:
@@ -74,8 +80,13 @@ def _is_iterator(value: ast.expr, namespace: Mapping[str, object]) -> bool:
     return not any(isinstance(node, ast.NamedExpr) for node in walk(value))
 
 
-def _first_evaluated(node: ast.AST, name: str) -> ast.Name | None:
+def _first_evaluated(node: ast.AST, name: str, *, is_extended: bool) -> ast.Name | None:
     """Return the read of `name` that `node` evaluates once, before anything observable."""
+    for operand in _leading_operands(node) if is_extended else ():
+        if use := _first_evaluated(operand, name, is_extended=True):
+            return use
+        if not isinstance(operand, ast.Name | ast.Constant):
+            break
     match node:
         case ast.Name():
             return node if node.id == name else None
@@ -95,11 +106,26 @@ def _first_evaluated(node: ast.AST, name: str) -> ast.Name | None:
             | ast.Call(ast.Name(), [ast.Lambda(ast.arguments(defaults=[])), first, *_])
             | ast.Call(ast.Name() | ast.Attribute(ast.Name() | ast.Constant()), [first, *_])
         ):
-            return None if first is None else _first_evaluated(first, name)
+            return None if first is None else _first_evaluated(first, name, is_extended=is_extended)
         case ast.GeneratorExp() | ast.ListComp() | ast.SetComp() | ast.DictComp():
-            return _first_evaluated(node.generators[0].iter, name)
+            return _first_evaluated(node.generators[0].iter, name, is_extended=is_extended)
         case _:
             return None
+
+
+def _leading_operands(node: ast.AST) -> list[ast.expr]:
+    """Return operands that `node` evaluates in this order, each once, before it does anything."""
+    match node:
+        case ast.Attribute(value) | ast.Subscript(value) | ast.Call(ast.Attribute() as value):
+            return [value]
+        case ast.BinOp(left, _, right) | ast.Compare(left, _, [right, *_]):
+            return [left, right]
+        case ast.AugAssign(ast.Name(), _, value):
+            return [value]
+        case ast.Tuple(items) | ast.List(items):
+            return items
+        case _:
+            return []
 
 
 class _Replacer(ast.NodeTransformer):

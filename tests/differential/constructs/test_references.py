@@ -7,9 +7,7 @@ step to step.  The Python engine cannot serve: it rebuilds each field from its v
 from __future__ import annotations
 
 from collections.abc import Sequence
-from copy import deepcopy
 from pathlib import Path
-from random import Random
 from typing import Any, Final
 
 import pytest
@@ -17,16 +15,14 @@ from fuzz.source.aliases import random_bodies, spec_source
 from fuzz.source.draw import RandomSource, seeded_randint
 from support.engines import explore_native
 from support.fuzzing import IS_FUZZING, fuzz_spec_count
-from support.ir_verifier import verify_module
 from support.nearby_states import LazyStateSpace
+from support.oracles.reference_comparison import compare_with_cpython
 from support.oracles.semantics_comparison import SemanticsComparison
 from support.oracles.smt_comparison import SmtComparison, first_states_with_steps
 from support.state_counts import NATIVE_NO_SYMMETRY, engine_counts
 
 from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.engines.options import OptLevel
-from modelcheck.engines.python.value_conversion import to_value
-from modelcheck.lang import Disabled
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.encoding.encoder import encode_system
@@ -148,38 +144,6 @@ def load(bodies: Sequence[str], folder: Path) -> LoadedSpec:
     path = folder / "made.py"
     path.write_text(spec_source(bodies), encoding="utf-8")
     return lower(load_spec_file(path, {}), "Made")
-
-
-def compare_with_cpython(spec: LoadedSpec, walks: int) -> None:
-    """Check every step from the states of random walks against the interpreter."""
-    module, random = spec.module, Random(0)  # noqa: S311  # not for security
-    assert verify_module(module) == ()
-
-    def state_of(instance: object) -> tuple[Any, ...]:
-        return tuple(to_value(getattr(instance, each.name)) for each in module.fields)
-
-    for _ in range(walks):
-        instance: Any = object.__new__(spec.spec_class)
-        instance.start()
-        for _ in range(5):
-            steps = {
-                (x.action, x.arguments[0][1]): x for x in successors(module, state_of(instance))
-            }
-            reached: list[object] = []
-            for name, k in ((each.name, k) for each in module.actions for k in (0, 1)):
-                after, step = deepcopy(instance), steps.get((name, k))
-                try:
-                    getattr(after, name)(k)
-                except Disabled:
-                    assert step is None
-                except (LookupError, ValueError, AttributeError, StopIteration):
-                    assert step is not None
-                    assert step.error
-                else:
-                    assert step is not None
-                    assert step.state == state_of(after), (name, k, step.error)
-                    reached += [] if step.error else [after]
-            instance = random.choice(reached or [instance])
 
 
 @pytest.mark.parametrize("group", COMPILED)

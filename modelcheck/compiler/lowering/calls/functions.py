@@ -90,8 +90,10 @@ def lower_function(
             from modelcheck.loader.declarations.ignored_annotations import erase_local_annotations
 
             definition = erase_local_annotations(definition, scope.unit.source, ignored)
-        inlined = inline_iterators(definition, scope.unit.namespace)
+        released = inline_iterators(definition, scope.unit.namespace)
+        inlined = inline_iterators(released, scope.unit.namespace, is_extended=True)
         known[key] = LocalFacts(with_method_syntax(inlined, scope.unit.namespace))
+        known[key].has_new_form = inlined is not released
     scope.facts = known[key]
     definition = scope.facts.definition or definition
     scope.infers_result = result == NEVER
@@ -106,6 +108,8 @@ def lower_function(
     span = scope.unit.source.name_span(definition)
     prologue = _declare_unbound(span, scope)
     with scope.context.releases.taint.within(span):
+        if scope.facts.has_new_form:
+            scope.context.releases.note_newly_compiled()
         body, falls_through = dispatch.lower_block(statements, scope)
     body = (*prologue, *body)
     if scope.infers_result:

@@ -205,6 +205,8 @@ class LocalFacts:
     """The locals whose first value does not determine their type."""
     unbound: set[str] = field(default_factory=set[str])
     """The locals that may be read before they are assigned.  `None` stands for unbound."""
+    has_new_form: bool = False
+    """Whether `definition` has had a rewrite that earlier releases lack."""
 
 
 @dataclass
