@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.cli import output
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
 from modelcheck.formats import FORMATS, OUTCOME, Renderers
-from modelcheck.source.diagnostic import ConfigError
+from modelcheck.source.diagnostic import ConfigError, Diagnostic
 
 if TYPE_CHECKING:
     from modelcheck.cli.error_handling import Failure
@@ -52,6 +52,7 @@ class ReportWriter:
     _file_parts: list[str] = field(default_factory=list[str])
     _stdout_parts: list[str] = field(default_factory=list[str])
     """Output buffered until the end, for formats that form a single document."""
+    _printed_errors: set[Diagnostic] = field(default_factory=set[Diagnostic])
     _is_finished: bool = False
 
     @property
@@ -132,11 +133,16 @@ class ReportWriter:
             self.write_stdout(self.renderers.render_no_verdict(no_verdict, self.stdout_format))
 
     def report_rejected(self, rejected: RejectedSpec) -> NoVerdict:
-        """Print the diagnostics of a spec that was not checked, and report the missing verdict."""
+        """Print the diagnostics of a spec that was not checked, and report the missing verdict.
+
+        An error that several specs share, such as one in their base class, is printed only once.
+        """
         from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
 
         errors = rejected.error.diagnostics
-        output.print_diagnostics(errors)
+        if unseen := tuple(error for error in errors if error not in self._printed_errors):
+            output.print_diagnostics(unseen)
+        self._printed_errors.update(errors)
         missing = NoVerdict(rejected.spec, NoVerdictReason.REFUSED, rejected.exit_code, errors)
         self.report_no_verdict(missing)
         return missing

@@ -85,16 +85,21 @@ class GuardDomain(NamedTuple):
 
 
 def find_domains(
-    definition: ast.FunctionDef, site: MethodSite, role: Role, *, is_untyped: bool = False
+    definition: ast.FunctionDef,
+    site: MethodSite,
+    role: Role,
+    *,
+    is_untyped: bool = False,
+    follows_getters: bool = False,
 ) -> dict[str, GuardDomain]:
     """Return the domain of each parameter that the method's leading guards bound.
 
     With `is_untyped`, they call `domain_functions`, so any container may be a string and any bound
-    a float.
+    a float.  For `follows_getters`, see `leading_guards`.
     """
     if len(definition.args.args) < 2:  # noqa: PLR2004  # `self` and a parameter
         return {}
-    guards = leading_guards(definition, site, role)
+    guards = leading_guards(definition, site, role, follows_getters=follows_getters)
     finder = _DomainFinder(definition, site, guards, is_untyped=is_untyped)
     domains = finder.domains()
     if role is not Role.ACTION:  # only constant domains of claims can be compiled
@@ -155,7 +160,7 @@ def domain_hint(definition: ast.FunctionDef, name: str, site: MethodSite, role: 
     """Return the help for a parameter that has no domain."""
     annotation = next(arg.annotation for arg in definition.args.args if arg.arg == name)
     subject = "action" if role is Role.ACTION else "method"
-    guards = leading_guards(definition, site, role)
+    guards = leading_guards(definition, site, role, follows_getters=True)
     failing = next((guard for guard in guards if guard.failure_inputs is not None), None)
     if failing is not None:
         harmless = [replace(guard, failure_inputs=None) for guard in guards]

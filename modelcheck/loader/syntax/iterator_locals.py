@@ -25,8 +25,8 @@ def inline_iterators(
 ) -> _Code:
     """Return a rewritten copy of `definition`, or itself if it has no such local.
 
-    With `is_extended`, the read may also be in one of the `_leading_operands`.  The Python tier does
-    without that, since the rewrite decides which orders it stores, and so its released counts.
+    With `is_extended`, the read may also be in one of the `_leading_operands`.  The Python tier
+    does without that: the rewrite decides which orders it stores, and so its released counts.
     """
     if not any(_candidates(definition, namespace, is_extended=is_extended)):
         return definition

@@ -156,13 +156,18 @@ def names_in(node: ast.AST) -> set[str]:
             return set[str]().union(*map(names_in, ast.iter_child_nodes(node)))
 
 
-def leading_guards(definition: ast.FunctionDef, site: MethodSite, role: Role) -> list[Guard]:
+def leading_guards(
+    definition: ast.FunctionDef, site: MethodSite, role: Role, *, follows_getters: bool = False
+) -> list[Guard]:
     """Return the conjuncts of a method's leading guards, in evaluation order.
 
     A guard is a `require` or, in a claim, a test that makes the result vacuous. After a conjunct
     that may have an effect, those that read the state are left out.
+
+    With `follows_getters`, the guards of `live` in `node = self.live(name)` count too.  They may
+    change a domain, and so the IR, so use them only for a method that lacks one otherwise.
     """
-    collector = _GuardCollector(definition)
+    collector = _GuardCollector(definition, follows_getters=follows_getters)
     collector.collect(definition, site, {}, ROLES[role.value].vacuous_result)
     return collector.guards
 
@@ -185,9 +190,12 @@ def conjuncts(test: ast.expr, *, truth: bool = True) -> Iterator[ast.expr]:
 
 
 class _GuardCollector:
-    def __init__(self, definition: ast.FunctionDef) -> None:
+    def __init__(self, definition: ast.FunctionDef, *, follows_getters: bool) -> None:
         self.self_name, *self._parameters = (arg.arg for arg in definition.args.args)
         self.guards: list[Guard] = []
+        self._follows_getters = follows_getters
+        self._results: dict[int, ast.expr | None] = {}
+        """By call depth, the result of each getter that is being followed, once it is known."""
         self._is_after_effect = False
         self._active: list[ast.FunctionDef] = []
         self._subscripted: set[str] = set()
@@ -219,9 +227,14 @@ class _GuardCollector:
                 case ast.Return(value=ast.expr() as result) if vacuous is not None:
                     self._add(result, statement, site, values, truth=not vacuous)
                     return False
-                case ast.Assign(targets=[ast.Name(id=name)], value=value):
-                    inlined = self._inline(value, values)
-                    if inlined is None or not self._add_evaluation(inlined, statement, site):
+                case ast.Return(value=ast.expr() as result) if len(self._active) in self._results:
+                    depth = len(self._active)
+                    self._results[depth] = self._evaluate(result, statement, site, values)
+                    return False
+                case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(
+                    ast.Name(name), _, ast.expr() as value
+                ) if self._follows_getters or isinstance(statement, ast.Assign):
+                    if (inlined := self._evaluate(value, statement, site, values)) is None:
                         return False
                     values = {**values, name: inlined}
                 case ast.Expr(value=ast.Call() as call):
@@ -230,6 +243,20 @@ class _GuardCollector:
                 case _:
                     return False
         return True
+
+    def _evaluate(
+        self, value: ast.expr, statement: ast.stmt, site: MethodSite, values: Mapping[str, ast.expr]
+    ) -> ast.expr | None:
+        """Add the guards that computing `value` passes; return it inlined, or `None` to stop."""
+        if self._follows_getters and isinstance(value, ast.Call):
+            count, depth = len(self.guards), len(self._active) + 1
+            self._results[depth] = None
+            self._collect_callee(value, statement, site, values)
+            result = self._results.pop(depth)
+            if len(self.guards) > count:  # A domain must not call a helper that has a `require`.
+                return result
+        inlined = self._inline(value, values)
+        return inlined if inlined and self._add_evaluation(inlined, statement, site) else None
 
     def _add(
         self,
@@ -311,6 +338,8 @@ class _GuardCollector:
         callee = None if function is None else site.callee(function, self.self_name)
         if callee is None or callee[0] in self._active:
             return False
+        if self._follows_getters and of_type(walk(callee[0]), ast.Yield, ast.YieldFrom):
+            return False  # A call does not run the body of a generator.
         if site.captured:
             parameters = {parameter.arg for parameter in callee[0].args.args}
             if site.captured & (names_in(callee[0]) - parameters):

@@ -81,18 +81,24 @@ LATER: Final = "later = (x + self.n for x in self.log)\n"
 
 COMPILED: Final = {
     "repeated helpers": [
-        "node = self.nodes[k]\nif k:\n    node.reset()\nif self.n == 0:\n    node.reset()\n"
-        "node.granted.add(k)",
+        (
+            "node = self.nodes[k]\nif k:\n    node.reset()\nif self.n == 0:\n    node.reset()\n"
+            "node.granted.add(k)"
+        ),
         "self.nodes[0].reset()\nself.nodes[1].reset()\nself.nodes[k].reset()\n" + GRANT,
         "self.nodes[0].reset_unless(k)\nself.nodes[1].reset_unless(k)\n" + GRANT,
         "for node in self.nodes:\n    node.reset()\n    self.nodes[k].reset()\n" + GRANT,
         "node = self.nodes[k]\nnode.vote(0, k)\nnode.vote(1, 0)\nself.nodes[0].vote(k, 1)",
     ],
     "the help of MC183": [
-        "none = empty()\nself.nodes[0].adopt(copy.deepcopy(none))\n"
-        "self.nodes[1].adopt(copy.deepcopy(none))",
-        "self.nodes[0].adopt(copy.deepcopy(self.nodes[1].granted))\n"
-        "self.nodes[k].reset()\nself.nodes[0].reset()",
+        (
+            "none = empty()\nself.nodes[0].adopt(copy.deepcopy(none))\n"
+            "self.nodes[1].adopt(copy.deepcopy(none))"
+        ),
+        (
+            "self.nodes[0].adopt(copy.deepcopy(self.nodes[1].granted))\n"
+            "self.nodes[k].reset()\nself.nodes[0].reset()"
+        ),
         GRANT,
     ],
     "zip": [
@@ -100,10 +106,14 @@ COMPILED: Final = {
         "for bit, node in zip([k], self.nodes):\n    node.log.append(bit)",
         "for node, i, x in zip(self.nodes, range(5), self.log):\n    node.granted.add(i + x)",
         "for node, bit in zip(self.nodes, (k, 1, 0), strict=True):\n    node.granted.add(bit)",
-        "for node, i in zip(self.nodes, range(self.n, 2)):\n    self.n = 1 - i\n"
-        "    node.log.append(i)",
-        "for node, bit in zip(self.nodes, reversed(BITS)):\n    if bit == k:\n        break\n"
-        "    node.reset()\n    node.granted.add(bit)",
+        (
+            "for node, i in zip(self.nodes, range(self.n, 2)):\n    self.n = 1 - i\n"
+            "    node.log.append(i)"
+        ),
+        (
+            "for node, bit in zip(self.nodes, reversed(BITS)):\n    if bit == k:\n        break\n"
+            "    node.reset()\n    node.granted.add(bit)"
+        ),
     ],
     "named generators": [
         NEWER + "self.log = sorted(newer)[:2]",
@@ -139,20 +149,28 @@ NOT_COMPILED: Final = {
         "for a, b, bit in zip(self.nodes, self.nodes[1:], BITS):\n    b.log.append(bit)"
     ],
     "zip of a list that grows": [
-        "for node, i in zip(self.nodes, range(3)):\n    node.log.append(i)\n"
-        "    self.nodes.append(Node())"
+        (
+            "for node, i in zip(self.nodes, range(3)):\n    node.log.append(i)\n"
+            "    self.nodes.append(Node())"
+        )
     ],
     "zip of a list that is replaced": [
-        "for node, bit in zip(self.nodes, BITS):\n    self.nodes = [Node(), Node()]\n"
-        "    node.log.append(bit)"
+        (
+            "for node, bit in zip(self.nodes, BITS):\n    self.nodes = [Node(), Node()]\n"
+            "    node.log.append(bit)"
+        )
     ],
     "zip with a stale generator": [
-        "for node, x in zip(self.nodes, (self.n + bit for bit in BITS)):\n    self.n = 1\n"
-        "    node.log.append(x)"
+        (
+            "for node, x in zip(self.nodes, (self.n + bit for bit in BITS)):\n    self.n = 1\n"
+            "    node.log.append(x)"
+        )
     ],
     "zip with a stale iterator": [
-        "for node, x in zip(self.nodes, reversed(self.log)):\n    self.log[0] = 5\n"
-        "    node.log.append(x)"
+        (
+            "for node, x in zip(self.nodes, reversed(self.log)):\n    self.log[0] = 5\n"
+            "    node.log.append(x)"
+        )
     ],
     "a generator that is read twice": [NEWER + "self.log = sorted(newer)[:1] + sorted(newer)"],
     "a generator that is read again": [NEWER + "self.log = sorted(newer)[:1]\nself.n = sum(newer)"],

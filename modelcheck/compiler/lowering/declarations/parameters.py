@@ -89,7 +89,15 @@ def lower_signature(method: Method, scope: Scope) -> Signature:
 
     Raises: `LoweringError` if the values of one cannot be enumerated.
     """
-    return _SignatureBuilder(method, scope).build()
+    try:
+        return _SignatureBuilder(method, scope).build()
+    except LoweringError as error:
+        if not isinstance(error.diagnostic, UnboundedParameter):
+            raise
+    # This comes last, so that a spec that compiles without it keeps its IR.
+    signature = _SignatureBuilder(method, scope).build(follows_getters=True)
+    scope.context.releases.note_newly_compiled()
+    return signature
 
 
 def declared_parameter_types(method: Method, context: LoweringContext) -> dict[str, Type | None]:
@@ -131,7 +139,7 @@ class _SignatureBuilder:
         self.implied: list[Guard] = []
         """The guards of a claim that every value of its parameters' types passes."""
 
-    def build(self) -> Signature:
+    def build(self, *, follows_getters: bool = False) -> Signature:
         method, context = self.method, self.scope.context
         declared = declared_parameter_types(method, context)
         domains: dict[str, guard_domains.GuardDomain] = {}
@@ -141,6 +149,8 @@ class _SignatureBuilder:
             find = partial(guard_domains.find_domains, method.definition, method.site, self.role)
             key = guard_domains.find_domains, method.definition, method.qualified_name
             domains = context.inference.memoised(key, find)
+            if follows_getters:
+                domains = domains | find(follows_getters=True)
         for name, type_ in declared.items():
             bounded = None
             if name in domains and (
