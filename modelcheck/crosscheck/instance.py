@@ -19,6 +19,7 @@ from modelcheck.crosscheck.values import Undecidable
 from modelcheck.lang import Cancelled, Component, Disabled
 from modelcheck.lang.components import default_components
 from modelcheck.lang.defaults import MemberSharing, find_members, find_sentinels, parts_to_copy
+from modelcheck.lang.history_arguments import HistoryArguments
 from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import LazySubsets, Run, current_run
 from modelcheck.lang.lazy_choices import LAZY_GLOBALS
@@ -53,6 +54,7 @@ class SpecFile:
     find_library_counters: Callable[[Iterable[object]], set[int]] = lambda _: set()
     """Returns the `id`s of the `Counter`s within some fields that keep their zero counts."""
     member_sharing: MemberSharing | None = None
+    history_arguments: tuple[HistoryArguments, ...] = ()
 
 
 class Pick(NamedTuple):
@@ -399,6 +401,9 @@ class LiveInstance:
         call.arguments = [*map(self._to_record, arguments, call.move.arguments)]
         self._release_parts()
         self.run(self.method(call.move.action), arguments)
+        if call.move.action is None:
+            for inferred in self.module.spec.history_arguments:
+                inferred.supply(self.root)
 
     def _to_record(self, obj: object, value: values.Plain) -> object:
         """Return what a `Call` keeps of an object: a stand-in, if its death may be noticed."""

@@ -69,9 +69,9 @@ class History(Component):
     - `is_correct(p)` returns whether `p` has not failed so far.  By default nobody fails.
     - `recovers=True` selects the crash-recovery model, which is described below.
     - `open_group=True` lets clients outside `processes` submit messages.  A client is any immutable
-      value, and never fails or delivers.
+      value, and never fails or delivers.  A spec that calls `self.history.submit` need not pass it.
     - `is_quiet()` returns whether no message for a correct process is in transit, and none waits to
-      be relayed or delivered.
+      be relayed or delivered.  By default it is the spec's `@final` method, if there is only one.
 
     A history may be a field's default.  One whose arguments use `self` belongs in `@init`.  A spec
     or a component may have several, and a subclass may add one.  Only type checkers need the

@@ -192,8 +192,11 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
     fields = tuple(loaded.module.field_names())
     is_python_tier = not loaded.module.has_bodies
     has_graphs = loaded.options.graph_cause is not None
+    inferred = spec.program.history_arguments
     if loaded.description is None:
-        return instance.SpecFile(execute, name, fields, is_python_tier, layouts, has_graphs)
+        return instance.SpecFile(
+            execute, name, fields, is_python_tier, layouts, has_graphs, history_arguments=inferred
+        )
     is_impure = "MC412" in loaded.description.warnings
     find_counters = loaded.description.observations.library_counters.find
     return instance.SpecFile(
@@ -206,6 +209,7 @@ def spec_file(spec: PreparedSpec) -> instance.SpecFile:
         is_impure,
         find_counters,
         loaded.description.member_sharing,
+        inferred,
     )
 
 

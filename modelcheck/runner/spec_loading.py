@@ -24,6 +24,7 @@ from modelcheck.compiler.tiers import (
 from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
+from modelcheck.loader.declarations.history_arguments import infer_history_arguments
 from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.errors.loading import RepeatedParameter
@@ -159,6 +160,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         syntax=partial(_user_syntax, loaded.file),
         field_hints=loaded.field_hints,
         argument_hints=loaded.argument_hints,
+        history_arguments=infer_history_arguments(loaded.spec_class, loaded.file).histories,
     )
 
 

@@ -51,6 +51,7 @@ from modelcheck.ir.types import SortType, Type
 from modelcheck.ir.values import Value
 from modelcheck.lang import Symmetric, happened, old
 from modelcheck.lang.defaults import MemberSharing
+from modelcheck.lang.history_arguments import with_history_arguments
 from modelcheck.lang.marks import Role
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import rules
@@ -195,9 +196,11 @@ class _Declarer:
         # A refinement compares the states of two specs, so both must have copies.
         if copied is not None and not (is_refined or refinements):
             sharing = MemberSharing(copied, observations.compares_identities)
+        start = self.descriptions[init.name]
+        function = with_history_arguments(start.function, self.members.history_arguments)
         description = SpecDescription(
             self.root,
-            self.descriptions[init.name],
+            replace(start, function=function),
             tuple(self.descriptions[action.name] for action in actions),
             self.descriptions,
             observations,
@@ -318,9 +321,13 @@ class _Declarer:
         hint = self.members.parameter_hint(method, argument)
         values = None if is_compound(hint) else finite_values(hint)
         if values is None:
-            guard = guard_domains.find_domains(definition, method.site, role, is_untyped=True).get(
-                argument.arg
+            find = partial(
+                guard_domains.find_domains, definition, method.site, role, is_untyped=True
             )
+            guard = find().get(argument.arg)
+            is_open = self.options.has_logged_arguments or self.options.is_grown
+            if guard is None and not is_open and finite_values(hint) is None:
+                guard = find(follows_getters=True).get(argument.arg)
             if guard is not None and (guard.is_constant or not method.traits.spans_states):
                 first = _compile_domain(method, argument, guard.guarded)
                 domain = _with_fallbacks(first, method, argument, hint)

@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast, get_args, ge
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser, Variables
 from modelcheck.ir.module import OPAQUE, Field
 from modelcheck.lang import Component, Elements, Spec
+from modelcheck.lang.history_arguments import HistoryArguments
 from modelcheck.lang.lazy_annotations import raw_annotations, signature_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations import classes
@@ -26,6 +27,7 @@ from modelcheck.loader.declarations.annotations import (
     type_variables,
 )
 from modelcheck.loader.declarations.component_defaults import default_errors, default_stores
+from modelcheck.loader.declarations.history_arguments import infer_history_arguments
 from modelcheck.loader.declarations.rules import check_role
 from modelcheck.loader.errors.classes import SourceNotFound
 from modelcheck.loader.spec_file import LoadedFile
@@ -74,6 +76,7 @@ class MemberCollector:
     variables: dict[str, dict[type, Variables]] = field(default_factory=dict)
     """The type variables of each component, by its path and the class that uses them."""
     field_hints: dict[str, TypeHint] = field(default_factory=dict[str, TypeHint])
+    history_arguments: tuple[HistoryArguments, ...] = ()
     _parameter_hints: list[TypeHint] = field(default_factory=list[TypeHint])
 
     def parameter_hint(self, method: classes.Method, argument: ast.arg) -> TypeHint:
@@ -93,6 +96,8 @@ class MemberCollector:
 
     def collect(self, cls: type[PyObject], span: Span) -> ObjectDescription:
         """Describe the spec `cls`, which is defined at `span`."""
+        self.history_arguments, errors = infer_history_arguments(cls, self.loaded)
+        self.diagnostics += errors.values()
         return self._describe(
             classes.Declaration(self.loaded, cls, span, self.diagnostics.append), None, {}
         )
@@ -150,8 +155,11 @@ class MemberCollector:
             cls, (n for n in unchanged if not hasattr(inspect.getattr_static(cls, n), "__get__"))
         )
         components: dict[str, ObjectDescription] = {}
+        open_groups = {history.name for history in self.history_arguments if history.open_group}
         for name, (factory, declared, span) in nested.items():
             known = _constant_arguments(factory, name, stores, constants, own, declaration.report)
+            if classes.qualify(path, name) in open_groups:
+                known["open_group"] = True
             if inner := declaration.component(name, factory.cls, span, known):
                 components[name] = self._describe(
                     inner, declared, variables[attributes[name].owner.cls]

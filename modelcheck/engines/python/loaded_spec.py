@@ -17,6 +17,7 @@ from modelcheck.ir.claims import ROLES
 from modelcheck.ir.module import Typed
 from modelcheck.lang import Disabled, Spec, all_of
 from modelcheck.lang.components import Wiring
+from modelcheck.lang.history_arguments import HistoryArguments, with_history_arguments
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.sorts import Sort
 from modelcheck.semantics.interpreter.environment import Presumptions
@@ -146,6 +147,7 @@ class Program:
     """Likewise for the parameters of each method, by position."""
     is_interpreted: bool = False
     """Whether the IR interpreter runs in place of the class, as it does for an accelerator."""
+    history_arguments: tuple[HistoryArguments, ...] = ()
 
     def search_scope(self) -> AbstractContextManager[None]:
         """Return a context in which to take many steps.  It affects only their speed."""
@@ -173,6 +175,8 @@ class Program:
         hints = self.argument_hints.get(name)
         if not path:
             function: Callable[..., object] = getattr(self.spec_class, last)
+            if name == self.module.init.name:
+                function = with_history_arguments(function, self.history_arguments)
             return _with_vacuous_result(restricted(function, hints), function)
         component = attrgetter(path)
 

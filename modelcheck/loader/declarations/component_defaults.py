@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from typing import Final, cast
 
@@ -58,15 +58,20 @@ def default_errors(cls: type, loaded: LoadedFile) -> dict[str, ComponentNotInsta
     return {x.name: x for x in _constructions(cls, loaded) if not isinstance(x, classes.Store)}
 
 
+def initialiser(cls: type, bodies: Iterable[classes.ClassBody]) -> ast.FunctionDef | None:
+    """Return the `@init` of a class, or else its `__init__`.  `bodies` are in the MRO's order."""
+    inits = [name for name, mark in classes.marks_of(cls).items() if mark.role is Role.INIT]
+    methods = (body.definitions.get(inits[0] if inits else "__init__") for body in bodies)
+    return next(filter(None, methods), None)
+
+
 def _constructions(
     cls: type, loaded: LoadedFile
 ) -> Iterator[classes.Store | ComponentNotInstantiated]:
     if not (names := default_components(cls)):
         return
     bodies = [*filter(None, (classes.find_class_body(base, loaded) for base in cls.__mro__))]
-    inits = [name for name, mark in classes.marks_of(cls).items() if mark.role is Role.INIT]
-    methods = (body.definitions.get(inits[0] if inits else "__init__") for body in bodies)
-    init = next(filter(None, methods), None)
+    init = initialiser(cls, bodies)
     stores = classes.initial_stores(init, bodies) if init else ()
     replaced = {store.name for store in stores}
     for name in (name for name in names if name not in replaced):

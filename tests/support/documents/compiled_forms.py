@@ -177,7 +177,8 @@ _STATEMENTS: Final = (
         "self.n = self.votes.get(0) or fail('no vote')",
     ),
     Case(
-        "A local may hold an iterator, if its only use comes first in the next statement.",
+        "A local may hold an iterator, if the next statement has its only use, and evaluates only "
+        "names and literals before it.",
         "pairs = zip(self.log, self.log)\n<<self.log.pop()|>>\nself.n = sum(a for a, b in pairs)",
     ),
 )
@@ -553,6 +554,10 @@ _ALIASING: Final = (
     Case(
         "It must not come from a copy of a dict.",
         "jobs = self.jobs<<.copy()|>>\njobs[0].runs = 1",
+    ),
+    Case(
+        "It may come from a `zip`, whose other operands are variables, constants or ranges.",
+        "for job, n in zip(self.queue, <<[n + 1 for n in self.log]|range(2)>>): job.runs = n",
     ),
     Case(
         "It must not come from a list that was built by `append`.",

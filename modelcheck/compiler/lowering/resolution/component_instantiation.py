@@ -74,6 +74,7 @@ from modelcheck.lang.marks import Mark, Role
 from modelcheck.loader.declarations import annotations as type_annotations
 from modelcheck.loader.declarations.classes import find_class_body, mark_of, reassigned_attributes
 from modelcheck.loader.declarations.component_defaults import SELF, default_stores
+from modelcheck.loader.declarations.history_arguments import infer_history_arguments
 from modelcheck.loader.errors.classes import (
     ComponentNotInstantiated,
     InvalidComponentArgument,
@@ -140,12 +141,28 @@ def instantiate_component(
             ast.unparse(site.call.func), site.scope.unit.namespace
         )
     component_types.bind_type_arguments(instance, annotation, owner, context, span)
-    _bind_arguments(instance, site, factory.keywords, context)
+    inferred = _inferred_arguments(name, owner, context) if owner.wiring is None else {}
+    _bind_arguments(instance, site, {**factory.keywords, **inferred}, context)
     component_types.check_type_arguments(instance, context, span)
     selecting = (base for base in cls.__mro__ if vars(base).keys() & {"has_claim", "has_field"})
     if not all(base is Component or is_component_module(base.__module__) for base in selecting):
         _record_folding(site.call, site.scope)  # a selector may read any argument or global
     return instance
+
+
+def _inferred_arguments(name: str, spec: Instance, context: LoweringContext) -> dict[str, object]:
+    """Return the arguments that the history in the field `name` takes from the spec, if any."""
+    infer = partial(infer_history_arguments, spec.cls, context.loaded)
+    inferred = context.inference.memoised((infer_history_arguments, spec.cls), infer)
+    if name in inferred.errors:
+        raise LoweringError(inferred.errors[name])
+    arguments: dict[str, object] = {}
+    for history in (history for history in inferred.histories if history.name == name):
+        if (final := history.is_quiet) is not None:
+            arguments["is_quiet"] = Callback(spec, final, getattr(spec.cls, final))
+        if history.open_group:
+            arguments["open_group"] = True
+    return arguments
 
 
 def constructed_class(
@@ -281,7 +298,8 @@ def _bind_arguments(
         if isinstance(node, ast.Lambda) and get_origin(hints.get(name)) is Callable:
             value, source_name = _lambda_callback(node, name, hints[name], instance, site), ""
         elif node is None:
-            value, source_name = defaults[name], ""
+            value = defaults[name]
+            source_name = value.name if isinstance(value, Callback) else ""
         else:
             value, source_name = _resolve_argument(node, site)
         if get_origin(hints.get(name)) is Elements:
