@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 from modelcheck.lang.components import is_data
 from modelcheck.lang.history_arguments import HistoryArguments
 from modelcheck.lang.lazy_annotations import signature_of
-from modelcheck.lang.marks import Role
+from modelcheck.lang.marks import Mark, Role
 from modelcheck.lang.processes import ALL_ENDED
 from modelcheck.loader.declarations import classes
 from modelcheck.loader.declarations.component_defaults import SELF, default_stores, initialiser
@@ -82,27 +82,42 @@ def infer_history_arguments(spec: type, loaded: LoadedFile) -> InferredArguments
     if _HISTORY_MODULE not in loaded.imported:
         return InferredArguments((), {})
     bodies = [*filter(None, (classes.find_class_body(base, loaded) for base in spec.__mro__))]
-    init, marks = initialiser(spec, bodies), classes.marks_of(spec)
-    finals = [name for name, mark in marks.items() if mark.role is Role.FINAL and name != ALL_ENDED]
+    init = initialiser(spec, bodies)
     stores = [*default_stores(spec, loaded).values()]
     stores += classes.initial_stores(init, bodies) if init else ()
     histories: list[HistoryArguments] = []
     errors: dict[str, InvalidComponentArgument] = {}
     for history in _constructions(spec, stores):
-        name = history.store.name
-        promises = history.promises if isinstance(history.promises, Collection) else ()
-        is_quiet = history.needs("is_quiet", (x for x in _QUIET_PROMISES if x in promises))
-        is_open = history.needs("open_group", _submissions(name, marks, bodies))
-        if is_quiet and len(finals) != 1:
-            method, reason = "<method>", "no `@final` method says when all is quiet"
-            if finals:
-                method, reason = finals[0], f"several methods are `@final`: {quote_names(finals)}"
-            errors[name] = history.error("is_quiet", f"self.{method}", reason)
-        elif is_open and init and any(_submissions(name, [init.name], bodies, calls_only=True)):
-            errors[name] = history.error("open_group", "True", "`@init` submits a message")
-        elif is_quiet or is_open:
-            histories.append(HistoryArguments(name, finals[0] if is_quiet else None, is_open))
-    return InferredArguments(tuple(histories), errors)
+        match _infer(history, classes.marks_of(spec), init, bodies):
+            case HistoryArguments() as arguments:
+                histories.append(arguments)
+            case error:
+                errors[history.store.name] = error
+    needed = (history for history in histories if history.is_quiet or history.open_group)
+    return InferredArguments(tuple(needed), errors)
+
+
+def _infer(
+    history: _Construction,
+    marks: Mapping[str, Mark],
+    init: ast.FunctionDef | None,
+    bodies: Sequence[classes.ClassBody],
+) -> HistoryArguments | InvalidComponentArgument:
+    name = history.store.name
+    is_open = history.needs("open_group", _submissions(name, marks, bodies))
+    # On CPython the group is opened only after `@init`.
+    if is_open and init and any(_submissions(name, [init.name], bodies, calls_only=True)):
+        return history.error("open_group", "True", "`@init` submits a message")
+    promises = history.promises if isinstance(history.promises, Collection) else ()
+    if not history.needs("is_quiet", (x for x in _QUIET_PROMISES if x in promises)):
+        return HistoryArguments(name, None, is_open)
+    finals = [x for x, mark in marks.items() if mark.role is Role.FINAL and x != ALL_ENDED]
+    if not finals:
+        return history.error("is_quiet", "self.<method>", "no `@final` says when all is quiet")
+    if len(finals) > 1:
+        reason = f"several methods are `@final`: {quote_names(finals)}"
+        return history.error("is_quiet", f"self.{finals[0]}", reason)
+    return HistoryArguments(name, finals[0], is_open)
 
 
 def _constructions(spec: type, stores: Sequence[classes.Store]) -> Iterator[_Construction]:

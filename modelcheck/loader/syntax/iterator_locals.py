@@ -122,8 +122,6 @@ def _leading_operands(node: ast.AST) -> list[ast.expr]:
             return [left, right]
         case ast.AugAssign(ast.Name(), _, value):
             return [value]
-        case ast.Tuple(items) | ast.List(items):
-            return items
         case _:
             return []
 

@@ -232,8 +232,8 @@ class _GuardCollector:
                     self._results[depth] = self._evaluate(result, statement, site, values)
                     return False
                 case ast.Assign([ast.Name(name)], value) | ast.AnnAssign(
-                    ast.Name(name), _, ast.expr() as value
-                ) if self._follows_getters or isinstance(statement, ast.Assign):
+                    ast.Name(name), _, value
+                ) if value and (self._follows_getters or isinstance(statement, ast.Assign)):
                     if (inlined := self._evaluate(value, statement, site, values)) is None:
                         return False
                     values = {**values, name: inlined}
