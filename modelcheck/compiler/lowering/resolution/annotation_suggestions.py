@@ -87,6 +87,8 @@ def suggest_annotation(annotation: object) -> str:
 
 
 def _enum_hint(enum: type[Enum]) -> str:
+    if is_predefined(enum):  # The user cannot edit it.
+        return f"define your own enum with the members of `{enum.__name__}` that you need"
     if issubclass(enum, Flag):
         return f"derive it from `Enum`, and keep each combination in a `frozenset[{enum.__name__}]`"
     aliases = [name for name, member in enum.__members__.items() if member.name != name]
