@@ -61,6 +61,16 @@ def fresh_process_output(command: str) -> str:
     return ended.stdout + (f"[exit {ended.returncode}]\n" if ended.returncode else "")
 
 
+def renumbered_members(text: str) -> str:
+    """Number names like `Client2` by first mention: each z3 picks its own of symmetric models."""
+    numbers: dict[str, int] = {}
+    return re.sub(
+        r"\b([A-Z][a-z]+)\d+\b",
+        lambda member: f"{member[1]}{numbers.setdefault(member[0], len(numbers) + 1)}",
+        text,
+    )
+
+
 def normalised_lines(text: str) -> list[str]:
     """Return the non-blank lines, without progress, timings, sample sizes and trailing spaces."""
     text = re.sub(r"plain CPython: (all )?\d.*", "plain CPython", text)
@@ -114,7 +124,10 @@ def test_a_session_prints_what_the_page_says(
             Path(name).write_text(text, encoding="utf-8")
         shows_a_model = "counterexample to induction" in session.printed
         output = (fresh_process_output if shows_a_model else command_output)(session.command)
-        shown, printed = normalised_lines(session.printed), normalised_lines(output)
+        texts = (session.printed, output)
+        if shows_a_model:
+            texts = map(renumbered_members, texts)
+        shown, printed = map(normalised_lines, texts)
         assert matches_with_ellipsis(shown, printed), f"{page}: mc {session.command}\n{output}"
 
 
