@@ -85,8 +85,9 @@ def _first_evaluated(node: ast.AST, name: str, *, is_extended: bool) -> ast.Name
     for operand in _leading_operands(node) if is_extended else ():
         if use := _first_evaluated(operand, name, is_extended=True):
             return use
+        # Do not go on to the cases below, which would visit a left operand again at every level.
         if not isinstance(operand, ast.Name | ast.Constant):
-            break
+            return None
     match node:
         case ast.Name():
             return node if node.id == name else None
@@ -116,8 +117,10 @@ def _first_evaluated(node: ast.AST, name: str, *, is_extended: bool) -> ast.Name
 def _leading_operands(node: ast.AST) -> list[ast.expr]:
     """Return operands that `node` evaluates in this order, each once, before it does anything."""
     match node:
-        case ast.Attribute(value) | ast.Subscript(value) | ast.Call(ast.Attribute() as value):
+        case ast.Attribute(value) | ast.Subscript(value):
             return [value]
+        case ast.Call(ast.Attribute(value), arguments):
+            return [value, *arguments[:1]]
         case ast.BinOp(left, _, right) | ast.Compare(left, _, [right, *_]):
             return [left, right]
         case ast.AugAssign(ast.Name(), _, value):

@@ -5,6 +5,7 @@ Each form has near misses, in which an object is really shared, or an iterator i
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Sequence
 from pathlib import Path
 from textwrap import indent
@@ -17,6 +18,7 @@ from support.oracles.reference_comparison import compare_with_cpython
 from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.engines.options import OptLevel
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.loader.syntax.iterator_locals import inline_iterators
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.results.verdict import Limits
@@ -210,3 +212,10 @@ def test_a_near_miss_is_not_compiled(name: str, tmp_path: Path) -> None:
         load(NOT_COMPILED[name], tmp_path)
     codes = {diagnostic.code for diagnostic in caught.value.diagnostics}
     assert codes <= {"MC180", "MC181", "MC182", "MC183", "MC184", "MC210", "MC227"}
+
+
+def test_a_long_sum_after_a_generator_is_read_once() -> None:
+    total = " + ".join(["k"] * 60)
+    code = f"def step(k):\n    ks = (k for _ in 'ab')\n    n = {total}\n    return n + sum(ks)"
+    module = ast.parse(code)
+    assert inline_iterators(module, {}, is_extended=True) is module
