@@ -67,7 +67,9 @@ def with_bound_checks(spec: LoadedSpec, context: LoweringContext) -> LoadedSpec:
     must set that wherever an annotation may say more than its type.
     """
     module = spec.module
-    members = MemberCollector(spec.file, HintAnalyser.for_file(spec.file))
+    members = MemberCollector(
+        spec.file, HintAnalyser.for_file(spec.file), spec.options.opens_groups
+    )
     members.collect(spec.spec_class, module.span)
     # The bounds in a record class apply even where no annotation names it, as in a bare `list`.
     builder = ConditionBuilder(spec.classes, members.hints.bounded_classes)

@@ -56,6 +56,10 @@ class CompileOptions:
     `None` is all of them, for commands that cannot start again when a step changes a member.
     """
 
+    # --- Histories: see `runner/open_groups.py`.
+    opens_groups: bool | None = None
+    """Whether a call of `submit` implies `open_group=True`.  `None` is undecided, and true."""
+
     # --- Logs.
     is_grown: bool = False
     """Whether the sizes come from a log, so that parameters may have too many values to list."""
@@ -148,7 +152,8 @@ class CompileOptions:
         change its IR, and with it the digest of this spec.
         """
         if is_in_same_file:
-            return replace(self, is_refined=True, has_logged_arguments=False, field_types={})
+            options = replace(self, opens_groups=None)
+            return replace(options, is_refined=True, has_logged_arguments=False, field_types={})
         return CompileOptions(
             is_refined=True,
             is_grown=self.is_grown,

@@ -28,6 +28,9 @@ Python tier.  Each item below is followed by what needs it, and by a test under 
 `Imitation.OLD_NORMAL_FORM`
     Certificates up to 0.6.0 of specs that bind a name twice, or that choose under a condition.
     `golden/test_released_normal_forms.py`
+`Imitation.UNINFERRED_ARGUMENTS`
+    Stores up to 0.6.1 of searches that did not run the code that needs `is_quiet` or `open_group`.
+    `golden/test_released_histories.py`
 `Imitation.UNREAD_PACKAGES`
     Manifests up to 0.4.0 of specs on the Python tier that import an installed package.
     `test_the_gate_accepts_counts_from_before_installed_packages_were_analysed`
@@ -38,7 +41,8 @@ Python tier.  Each item below is followed by what needs it, and by a test under 
     Stores and certificates up to 0.4.0 of specs in which only a comment mentions cancellation.
     `test_a_released_digest_that_a_comment_changed_is_still_recognised`
 
-Outside the compiler, `loader/syntax/syntax_key.py` has the keys that 0.5.0 gave to source code.
+Outside the compiler, `loader/syntax/syntax_key.py` has the keys that 0.5.0 gave to source code, and
+`runner/open_groups.py` keeps the IR of a spec whose `submit` never runs.
 
 When you make a construct compile, call `context.releases.note_newly_compiled` where it is lowered.
 
@@ -66,6 +70,7 @@ from typing import Final
 from modelcheck.loader.errors.expressions import OldOutsideStep, UnknownName
 from modelcheck.loader.errors.loading import CompilerFailure
 from modelcheck.loader.errors.typing import InvalidBounds, TooManyBindings
+from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
 from modelcheck.source.span import Span
@@ -94,6 +99,8 @@ class Imitation(Flag):
     """On the Python tier, overlook the modules that only functions import."""
     OLD_NORMAL_FORM = auto()
     """Normalise with reused names and folded selects: see `passes/normalisation/outdated_form`."""
+    UNINFERRED_ARGUMENTS = auto()
+    """Give a history only the arguments that are written."""
 
 
 _STORED_IMITATIONS: Final = (
@@ -111,6 +118,10 @@ def outdated_lowerings(file: LoadedFile) -> Iterator[tuple[LoadedFile, Imitation
     cancellable = _with_cancellation_from_comments(file)
     yield from product(cancellable, [Imitation.NONE])
     yield from product([file, *cancellable], _STORED_IMITATIONS)
+    if HISTORY_MODULE in file.imported:
+        earlier = (Imitation.NONE, *_STORED_IMITATIONS)
+        uninferred = [imitation | Imitation.UNINFERRED_ARGUMENTS for imitation in earlier]
+        yield from product([file, *cancellable], uninferred)
 
 
 def _with_cancellation_from_comments(file: LoadedFile) -> list[LoadedFile]:

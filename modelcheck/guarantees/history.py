@@ -69,7 +69,7 @@ class History(Component):
     - `is_correct(p)` returns whether `p` has not failed so far.  By default nobody fails.
     - `recovers=True` selects the crash-recovery model, which is described below.
     - `open_group=True` lets clients outside `processes` submit messages.  A client is any immutable
-      value, and never fails or delivers.  A spec that calls `self.history.submit` need not pass it.
+      value, and never fails or delivers.  It is usually inferred from a call of `submit`.
     - `is_quiet()` returns whether no message for a correct process is in transit, and none waits to
       be relayed or delivered.  By default it is the spec's `@final` method, if there is only one.
 

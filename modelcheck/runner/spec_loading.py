@@ -24,7 +24,10 @@ from modelcheck.compiler.tiers import (
 from modelcheck.engines.python.loaded_spec import Program, restricted
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
-from modelcheck.loader.declarations.history_arguments import infer_history_arguments
+from modelcheck.loader.declarations.history_arguments import (
+    InferredArguments,
+    infer_history_arguments,
+)
 from modelcheck.loader.declarations.rules import check_variant_parameters
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.errors.loading import RepeatedParameter
@@ -160,8 +163,14 @@ def build_program(loaded: LoadedSpec) -> Program:
         syntax=partial(_user_syntax, loaded.file),
         field_hints=loaded.field_hints,
         argument_hints=loaded.argument_hints,
-        history_arguments=infer_history_arguments(loaded.spec_class, loaded.file).histories,
+        history_arguments=inferred_arguments(loaded).histories,
     )
+
+
+def inferred_arguments(loaded: LoadedSpec) -> InferredArguments:
+    """Return what is inferred for the histories of a spec, as it has been compiled."""
+    opens_groups = loaded.options.opens_groups
+    return infer_history_arguments(loaded.spec_class, loaded.file, opens_groups=opens_groups)
 
 
 def path_model(spec: PreparedSpec) -> PathModel:
@@ -335,6 +344,11 @@ def prepare_spec(
         overrides = tuple({**dict(overrides), **own}.items())
         # Parameters are substituted as a file is executed, so `file` has the wrong values.
         file = load_spec_file(target.path, dict(overrides), text=target.text)
+    histories = infer_history_arguments(file.get_spec(spec.name).cls, file).histories
+    if options.opens_groups is None and any(history.open_group for history in histories):
+        from modelcheck.runner.open_groups import needs_open_groups  # seldom needed
+
+        options = replace(options, opens_groups=needs_open_groups(file, spec.name, options))
     try:
         loaded = with_processes(with_histories(select_tier(file, spec.name, options)))
     except SpecError as error:

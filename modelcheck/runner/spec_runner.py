@@ -261,8 +261,11 @@ class SpecRun:
         `with_all_lemmas` is the result of a second search, for the lemmas that `spec` omits.  With
         more claims to violate, that search ends no later than the first.  With `hides_witnesses`,
         the traces to covers get no events.
+
+        Raises: `SpecError` (MC291) if all that has failed is a history, for lack of an argument.
         """
         spec, module = self.spec, self.spec.loaded.module
+        _check_history_arguments(spec, result)
         with optional_explanation("the explanations of the traces"):
             result = explain_result(spec, result, hides_witnesses=hides_witnesses)
         result = _with_constant_comparisons(result, spec.loaded.warnings)
@@ -319,6 +322,16 @@ class SpecRun:
             internal_errors=tuple(dict.fromkeys(self._internal_errors)),
             not_compiled=() if is_compiled else tuple(distinct.values()),
         )
+
+
+def _check_history_arguments(spec: PreparedSpec, result: Result) -> None:
+    """Blame a missing argument, and not the protocol, for the evaluation error that it causes."""
+    if spec.is_variant or [*result.violated] != [ClaimKind.EVALUATION.value]:
+        return
+    (verdict,) = result.violated.values()
+    error = spec_loading.inferred_arguments(spec.loaded).errors.get(verdict.raising_claim)
+    if error is not None and (verdict.raising_claim or not verdict.trace.states):
+        raise SpecError(error)
 
 
 def _with_constant_comparisons(result: Result, warnings: Iterable[Diagnostic]) -> Result:

@@ -146,7 +146,7 @@ class _Declarer:
         self.loaded, self.caches, self.reasons = loaded, caches, reasons
         self.options, self.observe = options, observe
         self.spec = loaded.get_spec(name)
-        self.members = MemberCollector(loaded, HintAnalyser.for_file(loaded))
+        self.members = MemberCollector(loaded, HintAnalyser.for_file(loaded), options.opens_groups)
         self.root = self.members.collect(self.spec.cls, self.spec.span)
         # The same list: `_report_open_type` asks whether anything has been reported yet.
         self.diagnostics = self.members.diagnostics

@@ -68,6 +68,7 @@ class MemberCollector:
 
     loaded: LoadedFile
     hints: HintAnalyser
+    opens_groups: bool | None = None
     fields: list[Field] = field(default_factory=list[Field])
     methods: list[classes.Method] = field(default_factory=list[classes.Method])
     diagnostics: list[Diagnostic] = field(default_factory=list[Diagnostic])
@@ -96,8 +97,8 @@ class MemberCollector:
 
     def collect(self, cls: type[PyObject], span: Span) -> ObjectDescription:
         """Describe the spec `cls`, which is defined at `span`."""
-        self.history_arguments, errors = infer_history_arguments(cls, self.loaded)
-        self.diagnostics += errors.values()
+        inferred = infer_history_arguments(cls, self.loaded, opens_groups=self.opens_groups)
+        self.history_arguments = inferred.histories
         return self._describe(
             classes.Declaration(self.loaded, cls, span, self.diagnostics.append), None, {}
         )

@@ -7,6 +7,7 @@ Each spec class is inferred on its own, so a subclass may override the `@final` 
 
 Invariant: an argument is inferred only if the bundled code that needs it would otherwise fail.  So
 a written argument stands, and so does a subclass of a history that overrides any of that code.
+Whether a `submit` ever runs is not visible here: see `runner/open_groups.py`.
 """
 
 from __future__ import annotations
@@ -20,11 +21,12 @@ from typing import Final, NamedTuple
 from modelcheck.lang.components import is_data
 from modelcheck.lang.history_arguments import HistoryArguments
 from modelcheck.lang.lazy_annotations import signature_of
-from modelcheck.lang.marks import Mark, Role
+from modelcheck.lang.marks import Role
 from modelcheck.lang.processes import ALL_ENDED
 from modelcheck.loader.declarations import classes
 from modelcheck.loader.declarations.component_defaults import SELF, default_stores, initialiser
 from modelcheck.loader.errors.classes import InvalidComponentArgument
+from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.component_arguments import (
     as_factory,
@@ -36,16 +38,19 @@ from modelcheck.loader.syntax.traversal import has_starred, of_type, walk, witho
 from modelcheck.loader.user_modules import is_component_module
 from modelcheck.source.quoting import quote_names
 
-_HISTORY_MODULE: Final = "modelcheck.guarantees.history"
 _QUIET_PROMISES: Final = ("validity_when_quiet", "agreement_when_quiet", "totality_when_quiet")
 _SUBMITTING_METHODS: Final = ("submit", "submit_to")
 
 
 class InferredArguments(NamedTuple):
-    """What is inferred for a spec, and by field, the error for what is needed but ambiguous."""
+    """What is inferred for a spec, and the errors for what cannot be."""
 
     histories: tuple[HistoryArguments, ...]
-    errors: Mapping[str, InvalidComponentArgument]
+    errors: Mapping[str | None, InvalidComponentArgument]
+    """By the claim that fails without the argument, or `None` for `@init`.
+
+    Report one only if that has failed: a command that does not run it needs no argument.
+    """
 
 
 class _Construction(NamedTuple):
@@ -77,47 +82,53 @@ class _Construction(NamedTuple):
         return InvalidComponentArgument(argument, self.cls.__name__, problem, hint, span=span)
 
 
-def infer_history_arguments(spec: type, loaded: LoadedFile) -> InferredArguments:
-    """Return the arguments that the histories of `spec` need, and are not given."""
-    if _HISTORY_MODULE not in loaded.imported:
+def infer_history_arguments(
+    spec: type, loaded: LoadedFile, *, opens_groups: bool | None = None
+) -> InferredArguments:
+    """Return the arguments that the histories of `spec` need, and are not given.
+
+    `opens_groups` is the compiler's option of that name.
+    """
+    if HISTORY_MODULE not in loaded.imported:
         return InferredArguments((), {})
     bodies = [*filter(None, (classes.find_class_body(base, loaded) for base in spec.__mro__))]
-    init = initialiser(spec, bodies)
+    init, marks = initialiser(spec, bodies), classes.marks_of(spec)
     stores = [*default_stores(spec, loaded).values()]
     stores += classes.initial_stores(init, bodies) if init else ()
-    histories: list[HistoryArguments] = []
-    errors: dict[str, InvalidComponentArgument] = {}
-    for history in _constructions(spec, stores):
-        match _infer(history, classes.marks_of(spec), init, bodies):
-            case HistoryArguments() as arguments:
-                histories.append(arguments)
-            case error:
-                errors[history.store.name] = error
-    needed = (history for history in histories if history.is_quiet or history.open_group)
-    return InferredArguments(tuple(needed), errors)
-
-
-def _infer(
-    history: _Construction,
-    marks: Mapping[str, Mark],
-    init: ast.FunctionDef | None,
-    bodies: Sequence[classes.ClassBody],
-) -> HistoryArguments | InvalidComponentArgument:
-    name = history.store.name
-    is_open = history.needs("open_group", _submissions(name, marks, bodies))
-    # On CPython the group is opened only after `@init`.
-    if is_open and init and any(_submissions(name, [init.name], bodies, calls_only=True)):
-        return history.error("open_group", "True", "`@init` submits a message")
-    promises = history.promises if isinstance(history.promises, Collection) else ()
-    if not history.needs("is_quiet", (x for x in _QUIET_PROMISES if x in promises)):
-        return HistoryArguments(name, None, is_open)
     finals = [x for x, mark in marks.items() if mark.role is Role.FINAL and x != ALL_ENDED]
+    may_open = opens_groups is not False and not _reads_open_group(loaded)
+    histories: list[HistoryArguments] = []
+    errors: dict[str | None, InvalidComponentArgument] = {}
+    for history in _constructions(spec, stores):
+        name, is_quiet = history.store.name, None
+        is_open = may_open and history.needs("open_group", _submissions(name, marks, bodies))
+        # On CPython the group is opened only after `@init`.
+        if is_open and init and any(_submissions(name, [init.name], bodies, calls_only=True)):
+            is_open = False
+            errors[None] = history.error("open_group", "True", "`@init` submits a message")
+        promises = history.promises if isinstance(history.promises, Collection) else ()
+        claims = [x for x in _QUIET_PROMISES if x in promises and history.needs("is_quiet", [x])]
+        if claims and len(finals) == 1:
+            is_quiet = finals[0]
+        else:
+            errors |= {f"{name}.{claim}": _quiet_error(history, finals) for claim in claims}
+        if is_quiet or is_open:
+            histories.append(HistoryArguments(name, is_quiet, is_open))
+    return InferredArguments(tuple(histories), errors)
+
+
+def _quiet_error(history: _Construction, finals: Sequence[str]) -> InvalidComponentArgument:
     if not finals:
         return history.error("is_quiet", "self.<method>", "no `@final` says when all is quiet")
-    if len(finals) > 1:
-        reason = f"several methods are `@final`: {quote_names(finals)}"
-        return history.error("is_quiet", f"self.{finals[0]}", reason)
-    return HistoryArguments(name, finals[0], is_open)
+    reason = f"several methods are `@final`: {quote_names(finals)}"
+    return history.error("is_quiet", f"self.{finals[0]}", reason)
+
+
+def _reads_open_group(loaded: LoadedFile) -> bool:
+    """Return whether the user's code may ask if a group is open, and so act on the inference."""
+    modules = (module for module in loaded.local_modules() if not is_component_module(module.name))
+    nodes = (node for module in modules for node in module.source.find(ast.Attribute, ast.Constant))
+    return any("open_group" in vars(node).values() for node in nodes)
 
 
 def _constructions(spec: type, stores: Sequence[classes.Store]) -> Iterator[_Construction]:

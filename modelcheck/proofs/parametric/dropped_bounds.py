@@ -142,7 +142,9 @@ def _bound_counts(spec: LoadedSpec) -> Iterator[tuple[tuple[str, str], tuple[int
         items = () if is_plain_class else hint.attributes.values()
         return len(hint.limits) + sum(map(own, (*hint.options, *hint.arguments, *items)))
 
-    members = MemberCollector(spec.file, HintAnalyser.for_file(spec.file))
+    members = MemberCollector(
+        spec.file, HintAnalyser.for_file(spec.file), spec.options.opens_groups
+    )
     members.collect(spec.spec_class, spec.module.span)
     methods = {method.qualified_name: method for method in members.methods}
     for action in (action for action in spec.module.actions if action.fair):

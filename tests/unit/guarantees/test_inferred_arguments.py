@@ -142,3 +142,57 @@ def test_what_cannot_be_inferred_is_an_error_with_the_line_to_write(
     errors = capsys.readouterr().err
     assert errors.count("error[") == errors.count("error[MC291]") == 1
     assert fix in errors
+
+
+DEAD_SUBMIT: Final = 'self.history.broadcast(0, "m")\n        if {}:\n            {}'
+SUBMIT: Final = 'self.history.submit("client", "m")'
+
+
+@pytest.mark.parametrize("tier", [{}, NOT_COMPILED], ids=["compiled", "tier"])
+@pytest.mark.parametrize(
+    "edits",
+    [
+        {SUBMIT: DEAD_SUBMIT.format("self.steps > 3", SUBMIT)},
+        {SUBMIT: DEAD_SUBMIT.format("self.history.open_group", SUBMIT)},
+        {
+            SUBMIT: 'self.history.broadcast(0, "m")',
+            "PROMISES)": f"PROMISES)\n        if self.steps > 3:\n            {SUBMIT}",
+        },
+    ],
+    ids=["action", "asks", "init"],
+)
+def test_a_submit_that_never_runs_changes_nothing(
+    edits: dict[str, str], tier: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    path = str(write(tmp_path, edits | tier))
+    assert run(["check", path]) == HOLDS
+    assert "4 distinct" in capsys.readouterr().out
+    if not tier:
+        assert run(["dump", path]) == 0
+        assert "history.submitted" not in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("edits", "extra", "spec"),
+    [
+        ({"@final": "@cover"}, "", "Group"),
+        ({}, SUBCLASS.format("done", "False"), "Sub"),
+        ({"-> bool": "-> int"}, "", "Group"),
+    ],
+    ids=["no final", "two finals", "an integer"],
+)
+def test_another_claim_is_checked_whatever_is_quiet_would_be(
+    edits: dict[str, str], extra: str, spec: str, tmp_path: Path
+) -> None:
+    target = f"{write(tmp_path, edits, extra)}::{spec}"
+    assert run(["check", target, "--property", "no_creation"]) == HOLDS
+
+
+@pytest.mark.parametrize(
+    "command",
+    [["simulate", "--property", "no_creation"], ["prove", "--property", "no_creation"], ["export"]],
+    ids=lambda command: command[0],
+)
+def test_a_command_that_needs_no_is_quiet_does_without(command: list[str], tmp_path: Path) -> None:
+    path = write(tmp_path, {}, SUBCLASS.format("done", "False"))
+    assert run([*command, f"{path}::Sub"]) != REJECTED

@@ -60,6 +60,7 @@ from modelcheck.compiler.lowering.resolution.type_analysis import (
     erased_type,
     is_record_class,
 )
+from modelcheck.compiler.release_history import Imitation
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.type_relations import (
     erase_bounds,
@@ -152,10 +153,11 @@ def instantiate_component(
 
 def _inferred_arguments(name: str, spec: Instance, context: LoweringContext) -> dict[str, object]:
     """Return the arguments that the history in the field `name` takes from the spec, if any."""
-    infer = partial(infer_history_arguments, spec.cls, context.loaded)
+    if Imitation.UNINFERRED_ARGUMENTS in context.options.imitations:
+        return {}
+    opens_groups = context.options.opens_groups
+    infer = partial(infer_history_arguments, spec.cls, context.loaded, opens_groups=opens_groups)
     inferred = context.inference.memoised((infer_history_arguments, spec.cls), infer)
-    if name in inferred.errors:
-        raise LoweringError(inferred.errors[name])
     arguments: dict[str, object] = {}
     for history in (history for history in inferred.histories if history.name == name):
         if (final := history.is_quiet) is not None:
@@ -304,7 +306,8 @@ def _bind_arguments(
             value, source_name = _resolve_argument(node, site)
         if get_origin(hints.get(name)) is Elements:
             value = component_arguments.as_sort(value)
-        _check_constructor_argument(name, hints.get(name), value, instance, node or call, scope)
+        if node or not isinstance(value, Callback):  # An inferred `@final` may have any result.
+            _check_constructor_argument(name, hints.get(name), value, instance, node or call, scope)
         instance.constant_names[name] = scope.instance.constant_names.get(source_name, source_name)
         instance.constant_files[name] = scope.instance.constant_files.get(
             source_name, scope.span(call.func).path
