@@ -1,13 +1,14 @@
 """Compile a spec that depends on iteration orders, so that it has the same states as on CPython.
 
 Compiled sets and dicts have no order, so the compiler refuses a spec that may observe one, as
-`next(iter(self.waiting))` does.  Such a spec runs on CPython: the *Python tier*.  To search it
-faster, `runner/engine_selection.py` asks for an *accelerator*, a compiled module in which
+`next(iter(self.waiting))` does.  Unless no order matters (`order_presumption.py`), such a spec runs
+on CPython: the *Python tier*.  To search it faster, `runner/engine_selection.py` asks for an
+*accelerator*, a compiled module in which
 
 - a symmetric sort is iterated in the order of its elements, and so has no symmetry;
 - a dict is a list of pairs wherever the tier stores its insertion order (`stored_orders.py`);
-- code that may observe the order of a set runs in two orders, and fails if the results differ
-  (`rewrites/both_orders.py`).
+- code that may observe the order of a set runs in every order (`rewrites/order_sites.py`).  If
+  there are too many, it runs in two, and fails if the results differ (`rewrites/both_orders.py`).
 
 If `waiting` is a dict, it becomes a list of pairs, and the example reads the key of the first pair.
 As on the tier, `{a: 1, b: 2}` and `{b: 2, a: 1}` are then two states.
@@ -47,8 +48,10 @@ Tests: in `tests/differential/engines/test_accelerator.py`,
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -58,7 +61,7 @@ from modelcheck.compiler.histories import with_histories
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.pipeline import lower_for_accelerator
 from modelcheck.compiler.processes import with_processes
-from modelcheck.compiler.rewrites import both_orders
+from modelcheck.compiler.rewrites import both_orders, order_sites
 from modelcheck.compiler.rewrites.order_refinement import refine_function_order, refine_order
 from modelcheck.compiler.stored_orders import StoredOrders
 from modelcheck.compiler.value_semantics import with_all_claim_bodies
@@ -85,7 +88,9 @@ class _RefusalError(SpecError):
     """
 
 
-def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> LoadedSpec:
+def compile_accelerator(
+    spec: LoadedSpec, *, keeps_counts: bool = False, tries_every_order: bool = True
+) -> LoadedSpec:
     """Return the accelerator of a spec on the Python tier, with the same claims.
 
     The tier may store the order of a `Counter`, and which immutable objects are shared.  Compiled
@@ -95,31 +100,35 @@ def compile_accelerator(spec: LoadedSpec, *, keeps_counts: bool = False) -> Load
 
     Raises: `SpecError`, perhaps without diagnostics, if there is no accelerator.
     """
+    lowered, description = lower_with_any_orders(spec)
+    module = _without_symmetry(lowered.module)
+    orders = StoredOrders(module, description, lowered.classes)
+    merge = find_state_merge(lowered, description, has_counter=orders.has_counter)
+    if merge is not None:
+        obstacles = [*merge_observers(module, merge)]
+        if obstacles or (keeps_counts and merge.changes_counts):
+            raise _RefusalError(*obstacles)
+    lowered = replace(lowered, merges_tier_states=merge is not None)
+    if tries_every_order:
+        with suppress(SpecError):
+            in_sets = partial(in_every_order, sets_only=True)
+            return replace(lowered, module=_first_accepted_rewrite(orders, spec.reasons, in_sets))
+    rewritten = _first_accepted_rewrite(orders, spec.reasons, _in_both_orders)
+    return replace(lowered, module=rewritten, tries_two_orders=True)
+
+
+def lower_with_any_orders(spec: LoadedSpec) -> tuple[LoadedSpec, SpecDescription]:
+    """Lower a spec on the Python tier without the checks of orders; also return its description.
+
+    Raises: `SpecError` if it has any other obstacle.
+    """
     limited, description = spec.order_limits, spec.description
     if limited is None or description is None:  # The spec has other limits than its orders.
         raise _RefusalError
     if obstacles := [*_declaration_obstacles(spec.module, description)]:
         raise _RefusalError(*obstacles)
-    lowered = lower_for_accelerator(limited, spec.module.name)
-    lowered = with_histories(lowered)
-    lowered = with_processes(lowered)
-    module = _with_claims_of(spec.module, lowered.module)
-    module = _without_symmetry(module)
-
-    orders = StoredOrders(module, description, lowered.classes)
-    merge = _find_state_merge(module, description, has_counter=orders.has_counter)
-    if merge is not None:
-        obstacles = [*_merge_observers(module, merge)]
-        if obstacles or keeps_counts:
-            raise _RefusalError(*obstacles)
-    # Manifests of 0.4.0 have the counts without these zeros, so `keeps_counts` permits the merge.
-    if lowered.drops_library_zeros:
-        hint = "add `import modelcheck` to the library"
-        merge = _StateMerge("a library's `Counter`", hint, changes_happened=True)
-        if obstacles := [*_merge_observers(module, merge)]:
-            raise _RefusalError(*obstacles)
-    rewritten = _first_accepted_rewrite(orders, spec.reasons)
-    return replace(lowered, module=rewritten, merges_tier_states=merge is not None)
+    lowered = with_processes(with_histories(lower_for_accelerator(limited, spec.module.name)))
+    return replace(lowered, module=_with_claims_of(spec.module, lowered.module)), description
 
 
 def _with_claims_of(original: Module, lowered: Typed) -> Typed:
@@ -132,26 +141,29 @@ def _with_claims_of(original: Module, lowered: Typed) -> Typed:
     return module
 
 
-def _first_accepted_rewrite(orders: StoredOrders, reasons: Sequence[Diagnostic]) -> Typed:
+def _first_accepted_rewrite(
+    orders: StoredOrders, reasons: Sequence[Diagnostic], test_orders: Callable[[Typed], Typed]
+) -> Typed:
     """Return the fastest form of a module that observes no unknown order, or raise `SpecError`."""
     remaining: Sequence[Diagnostic] = ()
     for rewrite in orders.rewrites():
         try:
-            # Dicts come first: code that only iterates listed ones need not run in two orders.
-            with_listed_dicts = rewrite()
-            in_both_orders = _in_both_orders(with_listed_dicts)
-            # This gives equivalent code of which the analysis below accepts more.  For example, the
-            # first element of a set becomes its only one, after a guard on its size.
-            checked = refine_order(in_both_orders)
+            # Dicts come first: code that only iterates listed ones needs no test of orders.
+            return test_orders(rewrite())
         except SpecError as error:
             remaining = error.diagnostics
-            continue
-        remaining = _order_dependences(with_all_claim_bodies(checked))
-        if not remaining:
-            return checked
-        remaining = [*_late_choices(checked)] or remaining
     # Report what remains after the last rewrite, which keeps the most orders.
     raise _RefusalError(*(_as_obstacle(dependence, reasons) for dependence in remaining))
+
+
+def _accepted(module: Typed) -> Typed:
+    """Return a module that the order analysis accepts, or raise `SpecError`."""
+    # This gives equivalent code of which the analysis accepts more.  For example, the first element
+    # of a set becomes its only one, after a guard on its size.
+    refined = refine_order(module)
+    if remaining := _order_dependences(with_all_claim_bodies(refined)):
+        raise SpecError(*([*_late_choices(refined)] or remaining))
+    return refined
 
 
 def _declaration_obstacles(module: Module, description: SpecDescription) -> Iterator[Diagnostic]:
@@ -174,20 +186,27 @@ class _StateMerge(NamedTuple):
     hint: str
     changes_happened: bool
     """Whether `happened` may then have another value than on the tier."""
+    changes_counts: bool = True
+    """Whether released manifests have the counts without the merge."""
 
 
-def _find_state_merge(
-    module: Module, description: SpecDescription, *, has_counter: bool
+def find_state_merge(
+    lowered: LoadedSpec, description: SpecDescription, *, has_counter: bool
 ) -> _StateMerge | None:
     """Return why states may be merged, or `None` if the accelerator has exactly the tier's."""
     if has_counter:
         hint = "loop over all its possible keys, and look each up"
         return _StateMerge("an iterated `Counter`", hint, changes_happened=True)
-    if _tier_may_store_sharing(module, description):
+    if _tier_may_store_sharing(lowered.module, description):
         hint = "compare the keys of objects instead of using `is`"
         # If the tier stores equal records as one object, it merges the same states.
-        tier_shares_equal_records = description.observations.may_presume_values
-        return _StateMerge("`is`", hint, changes_happened=not tier_shares_equal_records)
+        is_shared = description.observations.may_presume_values and not lowered.drops_library_zeros
+        return _StateMerge("`is`", hint, changes_happened=not is_shared)
+    if lowered.drops_library_zeros:  # Manifests of 0.4.0 have the counts without these zeros.
+        hint = "add `import modelcheck` to the library"
+        return _StateMerge(
+            "a library's `Counter`", hint, changes_happened=True, changes_counts=False
+        )
     return None
 
 
@@ -204,7 +223,7 @@ def _is_immutable_object(type_: ty.Type) -> bool:
     return isinstance(type_, ty.RecordType | ty.ListType) and not ty.is_mutable(type_)
 
 
-def _merge_observers(module: Module, merge: _StateMerge) -> Iterator[Diagnostic]:
+def merge_observers(module: Module, merge: _StateMerge) -> Iterator[Diagnostic]:
     """Yield what compares two states, and so would notice that they have been merged.
 
     A step between merged states becomes a stutter, and a step to one of them matches `happened`
@@ -275,18 +294,26 @@ def _without_symmetry(module: Typed) -> Typed:
     return rewrite_with_types(module, rule)
 
 
-def _in_both_orders(module: Typed) -> Typed:
-    """Rewrite the steps and claims that the order analysis does not accept."""
-    refine = refine_function_order(module)  # `refine_order`, for one function at a time
+def in_every_order(module: Typed, *, sets_only: bool = False) -> Typed:
+    """Add the order sites that the order analysis needs.  Raises: `SpecError` if it needs more."""
+    with_sites = order_sites.with_order_sites(module, _dependence_test(module), sets_only=sets_only)
+    return order_sites.without_sorting(_accepted(with_sites))
 
-    def is_dependent(function: Function) -> bool:
-        return _is_dependent(refine(function), module)
+
+def _dependence_test(module: Typed) -> Callable[[Function], bool]:
+    refine = refine_function_order(module)  # `refine_order`, for one function at a time
+    return lambda function: _is_dependent(refine(function), module)
+
+
+def _in_both_orders(module: Typed) -> Typed:
+    """Like `in_every_order`, but run the steps and claims with their sets in two orders."""
+    is_dependent = _dependence_test(module)
 
     def step(function: Function) -> Function:
         if not is_dependent(function):
             return function
         return both_orders.step_in_both_orders(
-            function, is_dependent, is_init=function is module.init
+            function, is_dependent, both_orders.directed, is_init=function is module.init
         )
 
     actions = tuple(replace(action, function=step(action.function)) for action in module.actions)
@@ -296,7 +323,7 @@ def _in_both_orders(module: Typed) -> Typed:
         else claim
         for claim in module.claims
     )
-    return Typed(replace(module, init=step(module.init), actions=actions, claims=claims))
+    return _accepted(Typed(replace(module, init=step(module.init), actions=actions, claims=claims)))
 
 
 def _is_dependent(function: Function, module: Module) -> bool:

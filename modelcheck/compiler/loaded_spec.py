@@ -66,11 +66,13 @@ class LoadedSpec:
     """Whether the IR lacks zero counts that the Python tier keeps, though no read can see them."""
     merges_tier_states: bool = False
     """Whether this is an accelerator that may have fewer states than the Python tier."""
+    tries_two_orders: bool = False
+    """Whether this is an accelerator that tries only two orders of a set."""
 
     @property
     def has_presumptions(self) -> bool:
         """Whether the IR agrees with CPython only where the compiler's presumptions hold."""
-        return self.is_speculative or bool(self.omitted_handlers)
+        return self.is_speculative or bool(self.omitted_handlers) or self.module.has_order_sites
 
 
 class Draft(NamedTuple):

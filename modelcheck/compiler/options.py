@@ -44,6 +44,8 @@ class CompileOptions:
     """Whether to presume that no implicit exception is caught, even without speculation."""
     needs_handlers: bool = False
     """Whether a search has reached an omitted handler, so that as few as possible are omitted."""
+    presumes_any_order: bool = False
+    """Whether to presume that no iteration order matters: see `order_presumption.py`."""
 
     # --- The Python tier: see `runner.spec_loading.restarted`.
     graph_cause: Diagnostic | None = None

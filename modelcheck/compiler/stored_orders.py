@@ -137,6 +137,12 @@ class StoredOrders:
         self.has_counter = any(isinstance(kept.type, ty.BagType) for kept in self._kept)
         """Whether the tier stores the order of a `Counter`, which no rewrite can keep."""
 
+    @property
+    def stored_dicts(self) -> list[ty.Type]:
+        """The types of the dicts, and of the records for dicts, whose order the tier stores."""
+        kept = self._kept
+        return [x.type for x in kept if x.is_mutable_dict or ty.is_dict_record(x.type)]
+
     def _reject_dict_records(self) -> None:
         """Raise `SpecError` if the tier stores the order of a dict that is compiled as a record."""
         for field, part in self._kept:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import field
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 from modelcheck.ir.expr import Call, Expr, FieldRead, Local, Located
 from modelcheck.ir.types import Type, added_field
@@ -153,6 +153,10 @@ class Parameter(Located):
     domain: Expr | None = None
 
 
+Permutes: TypeAlias = Literal["all", "first"]
+"""Which places of a list may get another element."""
+
+
 @frozen(slots=True)
 class Function(Located):
     """The parameters and body of an action, claim or helper.
@@ -167,6 +171,8 @@ class Function(Located):
     doc: str = field(default="", kw_only=True, compare=False)
     follows_lists: bool = field(default=False, kw_only=True, compare=False, repr=False)
     """Whether the analysis of its effects follows objects through temporary lists."""
+    permutes: Permutes | None = added_field(None)
+    """Set if it stands for any order of the list that it returns: see `ir/any_order.py`."""
 
     @property
     def parameter_names(self) -> tuple[str, ...]:

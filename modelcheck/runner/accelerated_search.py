@@ -14,6 +14,9 @@ of three things happens:
 3. Otherwise the native result is returned. If it has such warnings, they are removed, and the
    report says that their analysis was cut short. That changes no verdict.
 
+An accelerator tries every order of a set.  If two differ, the spec is rejected, as the tier would
+reject it.  If there are too many, a second accelerator tries two, and the report says so.
+
 Soundness rests on three guarantees of other modules:
 
 - For `holds`: the accelerator has the tier's states and steps, or else an evaluation error
@@ -38,11 +41,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, NamedTuple
 
+from modelcheck.compiler.accelerator import compile_accelerator
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.engines.native.abi.claim_bits import spec_to_compile
 from modelcheck.engines.native.jit.tiered_compilation import SharedCode
 from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.engines.python.tier.state.errors import SetOrderDependence
 from modelcheck.engines.settlement import keep_violations
+from modelcheck.ir.module import Module
+from modelcheck.ir.values import format_value
 from modelcheck.limits import PYTHON_STEP_COST, RESOURCE_LIMITS, Progress, ProgressObserver
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.held_search import HeldSearch
@@ -50,8 +57,11 @@ from modelcheck.runner.drivers.interpreted_accelerator import HAND_OVERS, HandOv
 from modelcheck.runner.drivers.tier_replay import TierReplay
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.tier_trial import with_order_note
+from modelcheck.semantics.interpreter.environment import UntestedOrder
+from modelcheck.semantics.interpreter.every_order import find_order_dependences
 from modelcheck.semantics.results import vacuity
 from modelcheck.semantics.results.verdict import Advice, Reason, Result
+from modelcheck.source.diagnostic import SpecError
 
 _BUILT_IN_ANALYSES: Final = {"deadlock": Advice.HIDDEN_DEADLOCK, "stuck": Advice.STUCK}
 """The analysis that warns about each built-in check.  For a user's claim it is `Advice.VACUITY`."""
@@ -70,8 +80,45 @@ def search_accelerated(
     `search_on_tier` is called at most once. `options.on_searched` gets only the search whose result
     is returned, so that the cross-check tests the right one.
 
-    Raises: `SpecError` if the tier rejects a step of a trace.
+    Raises: `SpecError` if the tier rejects a step of a trace, or the order of a set matters.
     """
+    start = time.monotonic()
+    try:
+        return _search(spec, accelerator, options, engine_options, observer, search_on_tier)
+    except UntestedOrder as untested:
+        _reject_set_order(accelerator.module, untested)
+    options = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
+    try:
+        accelerator = compile_accelerator(
+            spec.loaded, keeps_counts=engine_options.keeps_counts, tries_every_order=False
+        )
+    except SpecError:
+        return search_on_tier(options)
+    return _search(spec, accelerator, options, engine_options, observer, search_on_tier)
+
+
+def _reject_set_order(module: Module, untested: UntestedOrder) -> None:
+    """Raise `SpecError` if some order of a set changes a result, even if it is always the same.
+
+    Compiled code has given each iteration its own order, so it may differ where CPython cannot.
+    """
+    found = find_order_dependences(module, untested.state, untested.before, is_consistent=True)
+    for function, binding, span, is_certain in found:
+        if is_certain:
+            arguments = ", ".join(format_value(value) for _, value in binding)
+            name = module.init_label() if function is module.init else function.name
+            raise SpecError(SetOrderDependence(f"{name}({arguments})", span=span))
+
+
+def _search(
+    spec: PreparedSpec,
+    accelerator: LoadedSpec,
+    options: Options,
+    engine_options: EngineOptions,
+    observer: ProgressObserver | None,
+    search_on_tier: Callable[[Options], Result],
+) -> Result:
+    """Like `search_accelerated`, with this accelerator only.  Raises: `UntestedOrder`."""
     with closing(_NativeSearch(spec, accelerator, options)) as native_search:
         result = native_search.run(engine_options, observer)
         if result is None:
@@ -94,7 +141,7 @@ def search_accelerated(
         # Time spent on warnings is given back to later work on verdicts under `--time`.
         result = replace(result, advice_s=result.advice_s + time.monotonic() - advice_start)
         native_search.accept()
-    return with_order_note(result, spec)
+    return with_order_note(result, spec, accelerator)
 
 
 def _supersedes(tier_result: Result, native_result: Result) -> bool:
@@ -122,11 +169,14 @@ class _NativeSearch:
             self._held.options, on_violation=self._on_violation, on_compiled=self._on_compiled
         )
         on_progress = partial(self._on_progress, observer) if observer else None
-        with suppress(*HAND_OVERS):
+        try:
             # Where the engine needs Python, it must run the accelerator's IR and not the class.
             program = interpreted(self._accelerator)
             return self._replay.adopt(native.explore(program, options, engine, on_progress))
-        return None
+        except UntestedOrder:
+            raise
+        except HAND_OVERS:
+            return None
 
     def accept(self) -> None:
         """Pass the stored states to the caller's `on_searched` and `on_stored`."""

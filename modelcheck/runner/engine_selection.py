@@ -23,6 +23,7 @@ from modelcheck.limits import (
 )
 from modelcheck.runner.errors import NoNativeEngine
 from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
+from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import (
     Advice,
@@ -104,6 +105,9 @@ def search_and_cross_check(
         limits = options.limits.remaining_after(time.monotonic() - start)
         searched = next(iter(searches), None)  # later ones are about single claims
         result = cross_check(spec, result, limits, searched, options.properties, budget, observer)
+        # A hunt beside the search tries one order, and the live instance may have another.
+        if result.stopped is Reason.CROSS_CHECK and spec.loaded.module.has_order_sites:
+            raise UntestedOrder
         is_green = result.is_search_finished and not result.violations
         if not (options.finds_dead_code and is_green and searched):
             return result
@@ -288,7 +292,11 @@ def _select_engine_and_search(
     if spec.loaded.reasons and engine_options.is_sharded:
         return _not_sharded(spec, options, observer)
     announce_python_tier(spec, observer, obstacles, is_exhaustive=True)
-    if engine_options.engine is Engine.PYTHON or spec.loaded.reasons:
+    # A prover asks for Python only to save time, but that would try one order of each site.
+    prefers_python = (
+        engine_options.engine is Engine.PYTHON and not spec.loaded.module.has_order_sites
+    )
+    if prefers_python or spec.loaded.reasons:
         result = _search_in_python(spec, remaining, engine_options, observer)
         return replace(result, obstacles=obstacles)
     unavailable = native_unavailable_reason()
@@ -392,6 +400,8 @@ def _search_in_python(
 ) -> Result:
     from modelcheck.runner.drivers.python import explore  # slow to load
 
+    if spec.loaded.module.has_order_sites:  # The class runs in one order.
+        raise UntestedOrder
     announce_one_worker(engine_options.workers, observer)
     return explore(spec.program, remaining(), observer)
 

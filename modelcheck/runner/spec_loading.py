@@ -368,8 +368,18 @@ def prepare_spec(
             from modelcheck.runner.assumed_defaults import check_assumed_defaults  # start-up time
 
             check_assumed_defaults(build_program(part))
+    loaded = with_presumed_orders(loaded)
     name, seconds = f"{target.path}::{spec.name}", time.perf_counter() - start
     return PreparedSpec(name, loaded, overrides, seconds, is_variant=spec.variant is not None)
+
+
+def with_presumed_orders(loaded: LoadedSpec) -> LoadedSpec:
+    """Compile a spec that only its iteration orders keep on the tier, if its options allow that."""
+    if loaded.order_limits is None or not loaded.options.presumes_any_order:
+        return loaded
+    from modelcheck.compiler.order_presumption import presume_any_order  # seldom needed
+
+    return presume_any_order(loaded)
 
 
 def reload_spec(

@@ -8,8 +8,11 @@ they cannot, the spec runs on the Python tier.
 It also presumes that no handler of a process catches an implicit exception, that an object stays
 in its place while a frame refers to it, and that no search of a helper's list meets MC409.
 
-Where a presumption is false, the IR has an evaluation error.  So a proof of `evaluation` justifies
-them all (see `EncodingLimits`), and TLC stops there.
+If a spec may observe an iteration order, it presumes that none changes a result
+(`compiler/order_presumption.py`).  If one does, the next attempt uses the accelerator.
+
+Where another presumption is false, the IR has an evaluation error.  So a proof of `evaluation`
+justifies them all (see `EncodingLimits`), and TLC stops there.
 
 A store records the presumptions of its IR.  A later run adopts them, unless it has seen them fail;
 then it empties the store.
@@ -86,6 +89,7 @@ from modelcheck.semantics.interpreter.environment import (
     Misspeculation,
     Presumptions,
     StoredPresumptions,
+    UntestedOrder,
 )
 from modelcheck.semantics.interpreter.transition_system import all_hold, reachable_steps
 from modelcheck.semantics.results.verdict import Limits, Reason
@@ -105,10 +109,15 @@ class Speculation:
     """What is presumed of one spec.  Repeat `attempt` until a block runs to its end."""
 
     def __init__(
-        self, presumptions: Presumptions = _FIRST_PRESUMPTIONS, *, keeps_counts: bool = True
+        self,
+        presumptions: Presumptions = _FIRST_PRESUMPTIONS,
+        *,
+        keeps_counts: bool = True,
+        presumes_any_order: bool = True,
     ) -> None:
         """Make the first attempt with `presumptions`."""
-        self._options = DEFAULT_OPTIONS.presuming(presumptions)
+        options = CompileOptions(presumes_any_order=presumes_any_order)
+        self._options = options.presuming(presumptions)
         self._presumes_copies = True
         self._presumes_values = not keeps_counts
         self._has_announced_tier = False
@@ -140,6 +149,8 @@ class Speculation:
             yield options
         except StoredPresumptions as stored:
             self._options = options.presuming(stored.presumptions)
+        except UntestedOrder:
+            self._options = replace(options, presumes_any_order=False)
         except ComparedValue:
             self._presumes_values, self._has_announced_tier = False, True
         except HeldReference:
@@ -177,9 +188,12 @@ def with_presumptions(options: CompileOptions, work: Callable[[CompileOptions], 
     from those, so the interpreter raises it only within `refusing_omitted_handlers`.
     """
     integers = FIRST_INTEGERS if options.presumed_integers is None else options.presumed_integers
+    options = replace(options, presumes_any_order=True)
     while True:
         try:
             return work(replace(options, omits_handlers=True, presumed_integers=integers))
+        except UntestedOrder:
+            options = replace(options, presumes_any_order=False)
         except Misspeculation as error:
             if not integers:
                 raise
@@ -250,7 +264,7 @@ def check_presumptions(spec: PreparedSpec, timeout_s: float | None = None) -> No
     if not spec.loaded.has_presumptions:
         return
     module, deadline = spec.loaded.module, Deadline.after(timeout_s)
-    claims = module.claims if spec.loaded.is_speculative else ()
+    claims = module.claims if spec.loaded.is_speculative or module.has_order_sites else ()
     names = frozenset({ClaimKind.EVALUATION.value, *(x.name for x in claims if x.kind.is_safety)})
     names |= {x.name for x in claims if x.kind is ClaimKind.COVER}
     limits = Limits(states=_MAX_SEARCHED_STATES, seconds=timeout_s)

@@ -111,7 +111,8 @@ class _Budget:
         self._meter = meter
         self._max_steps = options.tier_trial_steps
         self._deadline = time.monotonic() + (options.limits.seconds or math.inf) * _MAX_TIME_SHARE
-        self._may_finish = not _has_graph_claims(accelerator)
+        # The tier tries only two orders of a set.
+        self._may_finish = not (_has_graph_claims(accelerator) or accelerator.has_order_sites)
         """Whether the trial may report a complete search, and not only a shallow bug."""
 
     def check(self, counts: Prefix, has_violation: bool, /) -> None:
@@ -176,7 +177,7 @@ def try_tier(
     if result.stopped in {Reason.STATES, Reason.DEPTH, Reason.MEMORY}:
         return None
     held.accept()
-    return with_order_note(replace(result, slowdowns=()), spec)
+    return with_order_note(replace(result, slowdowns=()), spec, accelerator)
 
 
 def _needs_accelerator(accelerator: LoadedSpec, options: Options, engine: EngineOptions) -> bool:
@@ -192,7 +193,7 @@ def _needs_accelerator(accelerator: LoadedSpec, options: Options, engine: Engine
     return any(obstacles)
 
 
-def with_order_note(result: Result, spec: PreparedSpec) -> Result:
+def with_order_note(result: Result, spec: PreparedSpec, accelerator: LoadedSpec) -> Result:
     """Mark `result` as accelerated, and note where the spec may depend on an iteration order.
 
     A trial's result gets the same note, so that it does not depend on which engine answered.
@@ -205,4 +206,7 @@ def with_order_note(result: Result, spec: PreparedSpec) -> Result:
         "no symmetry reduction, and fewer vacuity checks: an iteration order may matter at "
         f"{', '.join(places)}"
     )
-    return replace(result, note=result.note or note, obstacles=reasons, is_accelerated=True)
+    note = result.note or note
+    if accelerator.tries_two_orders:
+        note += "; only two orders of a set were tried"
+    return replace(result, note=note, obstacles=reasons, is_accelerated=True)

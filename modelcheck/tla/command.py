@@ -25,6 +25,10 @@ _PRESUMPTIONS: Final = (
     "Tables list the integers that the spec formats, and test that a stored value is not None.\n"
     "If TLC stops because one lacks an entry, export again with the same constants as TLC's."
 )
+_ONE_ORDER: Final = (
+    "Where the spec iterates a set or dict, this module takes one order. It means the same as\n"
+    "the spec for the constants with which `mc check` searches every state, and notes no order."
+)
 _OMITTED_HANDLERS: Final = (
     "The handlers of implicit exceptions are omitted. This module means the same as the spec\n"
     "for the constants with which `mc check --engine native` searches every state."
@@ -91,6 +95,8 @@ def _export_class(
         about = f"{about}\n\n{_OMITTED_HANDLERS}".lstrip()
     if prepared.loaded.is_speculative:
         about = f"{about}\n\n{_PRESUMPTIONS}".lstrip()
+    if prepared.loaded.module.has_order_sites:
+        about = f"{about}\n\n{_ONE_ORDER}".lstrip()
     assumptions = check_assumptions(prepared.program)
     return export_module(
         prepared.loaded.module,

@@ -148,7 +148,10 @@ def _check_speculatively(
     request: CheckRequest, context: SpecContext, *, as_variant: bool
 ) -> Outcome:
     """Check a spec or a variant, and start again whenever a presumption of the compiler fails."""
-    speculation = Speculation(keeps_counts=request.engine_options.keeps_counts)
+    engine = request.engine_options
+    # Only the native engine's search tries every order.
+    tests_orders = engine.engine is not Engine.PYTHON and not request.hunt
+    speculation = Speculation(keeps_counts=engine.keeps_counts, presumes_any_order=tests_orders)
     while True:
         with speculation.attempt(context) as presumed, current_latch().shield():
             if as_variant:

@@ -58,10 +58,24 @@ def claim_in_both_orders(claim: Function) -> Function:
     return replace(claim, body=body)
 
 
+def claim_probe(claim: Function, direct: Callable[..., Function]) -> Function:
+    """Return an action without successors that fails if the two orders give a claim two values."""
+    forward, backward = (_call(direct(claim, is_reversed=flag)) for flag in (False, True))
+    body = (_fail_if(compare(forward, "!=", backward)), st.Require(FALSE))
+    return replace(claim, name=f"orders of {claim.name}", body=body, result=None)
+
+
 def step_in_both_orders(
-    step: Function, depends_on_order: Callable[[Function], bool], *, is_init: bool
+    step: Function,
+    depends_on_order: Callable[[Function], bool],
+    direct: Callable[..., Function],
+    *,
+    is_init: bool,
 ) -> Function:
-    """Return a method that has the successors of `step`, or fails if they depend on the order."""
+    """Return a method that has the successors of `step`, or fails if they depend on the order.
+
+    `direct` gives a function one of the two orders, as `directed` does.
+    """
     # Both runs must make the same choices, so those come first and run once.  So do the leading
     # guards, from which the back end prunes the bindings.
     start = max((n + 1 for n, line in enumerate(step.body) if may_choose(line)), default=0)
@@ -77,7 +91,7 @@ def step_in_both_orders(
     if parameters is None:
         return step
     rest = replace(step, parameters=parameters, body=repeated)
-    forward, backward = directed(rest, is_reversed=False), directed(rest, is_reversed=True)
+    forward, backward = direct(rest, is_reversed=False), direct(rest, is_reversed=True)
     written = block_effects(repeated).fields
     save, restore, _ = _snapshot({} if is_init else written, "before")
     keep, _, differences = _snapshot(written, "after")

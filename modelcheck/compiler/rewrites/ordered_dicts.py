@@ -90,7 +90,7 @@ class _Marker:
                     for clause in generators
                 )
                 return replace(node, body=self.visit(body), generators=clauses)
-            case st.For(iterable=iterable) if is_fallible_search(node) or _sees_own_writes(node):
+            case st.For(iterable=iterable) if is_fallible_search(node) or sees_own_writes(node):
                 unordered = self._without_order(iterable)
                 return replace(node, iterable=unordered, body=self.visit(node.body))
             case _:
@@ -146,7 +146,7 @@ def _local_dicts(function: st.Function) -> set[str]:
     return built - bound
 
 
-def _sees_own_writes(loop: st.For) -> bool:
+def sees_own_writes(loop: st.For) -> bool:
     """Return whether a loop may write a value that CPython, unlike a list of pairs, reads later."""
     match loop.iterable:
         case ex.Items(ex.FieldRead(name) | ex.Local(name)):

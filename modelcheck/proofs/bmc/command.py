@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
@@ -47,9 +48,13 @@ from modelcheck.proofs.prove.preparation.smt_encoding import (
     reporting_encoding_errors,
 )
 from modelcheck.proofs.prove.side_conditions.encoding_limits import describe_table_miss
-from modelcheck.proofs.prove.side_conditions.iteration_order import describe_searches, search_loops
+from modelcheck.proofs.prove.side_conditions.iteration_order import (
+    IterationOrder,
+    describe_searches,
+    search_loops,
+)
 from modelcheck.proofs.smt import cancellation
-from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
+from modelcheck.proofs.smt.cancellation import memory_watchdog, time_share, translate_z3_errors
 from modelcheck.proofs.smt.integers import BitVectorEncoding, TooWideError
 from modelcheck.proofs.values.algebra import EncodingError
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -72,6 +77,8 @@ from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 
 _DEFAULT_MAX_DEPTH: Final = 20
+_ORDER_TIME_SHARE: Final = 0.5
+"""The share of the time in which to show that no iteration order matters."""
 
 
 def run_bmc(
@@ -99,6 +106,13 @@ def _search_and_replay(
     if _presumes_in_liveness(spec, options.properties):
         why = "a temporal claim or a `@fair` method is compiled only for the usual case"
         return _search_without_solver(spec, options, options.limits.seconds, cross_check, why)
+    if spec.loaded.module.has_order_sites:
+        start, deadline = time.monotonic(), Deadline.after(options.limits.seconds)
+        untested = IterationOrder(spec, (), time_share(deadline, _ORDER_TIME_SHARE)).untested_order
+        options = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
+        if untested is not None:
+            seconds = options.limits.seconds
+            return _search_without_solver(spec, options, seconds, cross_check, untested.message)
     memory_limit = options.limits.memory_bytes
     with (
         reporting_encoding_errors(spec),

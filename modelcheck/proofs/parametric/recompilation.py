@@ -27,6 +27,7 @@ from dataclasses import replace
 from modelcheck.compiler.options import CompileOptions
 from modelcheck.loader.syntax.parser import parse
 from modelcheck.proofs.parametric.dependent_names import transitive_dependencies
+from modelcheck.proofs.parametric.symbolic_parameters import is_first_order
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 
 
@@ -36,8 +37,8 @@ def recompile_for_proof(spec: PreparedSpec, for_all: tuple[str, ...]) -> Prepare
         return spec
     # This is set if only a dependence on the order of iteration, such as a tie, has kept the spec
     # from being compiled.  It comes first, since the test below needs the result of a compilation.
-    if spec.loaded.order_limits is not None:
-        spec = _recompile(spec, replace(spec.loaded.options, presumes_no_ties=True))
+    if spec.loaded.order_limits is not None or spec.loaded.module.has_order_sites:
+        spec = _without_ties(spec, for_all)
     loaded = spec.loaded
     # `folded` names the constants whose values the compiler has used, in a quotient or otherwise.
     if not loaded.folded:
@@ -47,6 +48,17 @@ def recompile_for_proof(spec: PreparedSpec, for_all: tuple[str, ...]) -> Prepare
     if symbolic.isdisjoint(loaded.folded):
         return spec
     return _recompile(spec, replace(loaded.options, symbolic_dividends=symbolic))
+
+
+def _without_ties(spec: PreparedSpec, for_all: tuple[str, ...]) -> PreparedSpec:
+    """Prefer the presumption that there are no ties, which released certificates have.
+
+    Order sites have no first-order encoding, so for that the spec goes back to the Python tier.
+    """
+    options = replace(spec.loaded.options, presumes_any_order=False)
+    if spec.loaded.module.has_order_sites and is_first_order(spec.loaded.module, for_all):
+        spec = reload_spec(spec.for_reloads_with(options), spec.parameters)
+    return _recompile(spec, replace(options, presumes_no_ties=True))
 
 
 def _recompile(spec: PreparedSpec, options: CompileOptions) -> PreparedSpec:

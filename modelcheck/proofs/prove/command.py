@@ -87,6 +87,7 @@ from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
+from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.results.verdict import Limits, Reason, Result
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.source.quoting import quote_names
@@ -149,12 +150,14 @@ def _prove_if_assumed(
 
 
 def _refuse_presumed_ties(spec: PreparedSpec, ordinary: PreparedSpec) -> None:
-    """Refuse a spec for its dependence on an order, if it was compiled as having no ties.
+    """Refuse a spec for its dependence on an order, if it was compiled as not having one.
 
-    A replay or the cross-check may break a tie in another way than the counterexample does, so
+    A replay or the cross-check may have another order than the counterexample has, so
     their disagreement with it is no bug of ours.  Any other `InternalError` on such a spec is
     taken for one too.
     """
+    if ordinary.loaded.module.has_order_sites:
+        raise UntestedOrder
     if spec.loaded.options.presumes_no_ties:
         require_compiled(ordinary.loaded, "`mc prove`")
 

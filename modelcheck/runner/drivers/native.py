@@ -48,6 +48,8 @@ from modelcheck.runner.drivers.searched import (
     StoredSearch,
     Visited,
 )
+from modelcheck.semantics.interpreter.environment import UntestedOrder
+from modelcheck.semantics.interpreter.every_order import find_order_dependences
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
@@ -100,6 +102,10 @@ def explore(
         limits = replace(limits, memory_bytes=None)
         allow_memory(_MIN_SHARDED_BYTES)
     module, deadline = program.module, Deadline.start(limits, observer)
+    if module.has_order_sites:  # The class computes most initial states, in one order.
+        dependences = find_order_dependences(module, None)
+        if deadline.run_with_limits(lambda: any(dependences)):
+            raise UntestedOrder
     group = symmetry.TRIVIAL_GROUP
     if native.uses_symmetry:
         group = deadline.run_with_limits(lambda: symmetry.symmetry_group(module))

@@ -11,7 +11,7 @@ from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
-    from modelcheck.ir.expr import Expr
+    from modelcheck.ir.expr import Call, Expr
     from modelcheck.ir.module import Module
     from modelcheck.ir.stmt import Require
     from modelcheck.ir.values import Value
@@ -73,6 +73,18 @@ class StoredPresumptions(Misspeculation):
     def __init__(self, presumptions: Presumptions) -> None:
         super().__init__()
         self.presumptions = presumptions
+
+
+class UntestedOrder(Misspeculation):
+    """An iteration order may change a step or claim in `state`, or `@init` if that is `None`."""
+
+    def __init__(
+        self, state: tuple[Value, ...] | None = None, before: tuple[Value, ...] | None = None
+    ) -> None:
+        super().__init__()
+        self.state = state
+        self.before = before
+        """The source of the step that has led to `state`, if that step was being checked."""
 
 
 PRESUMES_COPIES: Final = ContextVar("PRESUMES_COPIES", default=False)
@@ -179,6 +191,7 @@ class Env:
     `assignments` collects every value that is assigned to a field, with the field's name.
     `probe_envs` collects the number and the environment of each probe that is hit, in order.
     `charge` is told the work done: 1 for each assignment, iteration, call and listed subset.
+    `permute` gives the list of an order site its order; without it, that is the canonical one.
     """
 
     fields: Mapping[str, Value]
@@ -190,6 +203,7 @@ class Env:
     assignments: list[tuple[str, Value]] | None = None
     probe_envs: list[tuple[int, Env]] | None = None
     charge: Callable[[int], None] | None = None
+    permute: Callable[[Call, Value], Value] | None = None
 
     def with_field(self, name: str, value: Value) -> Env:
         """Return the environment after `self.name = value`."""
@@ -234,4 +248,5 @@ class Env:
             self.assignments,
             self.probe_envs,
             self.charge,
+            self.permute,
         )

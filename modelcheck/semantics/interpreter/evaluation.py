@@ -566,6 +566,8 @@ def _execute_loop(loop: st.For, env: Env) -> tuple[Env, Completion]:
 def call_helper(call: ex.Call, env: Env) -> tuple[Env, Value]:
     """Execute a call; return the callee's final environment and its result."""
     arguments = _evaluate_all(call.arguments, env)
+    if env.permute is not None and call.function.permutes:
+        return env, env.permute(call, arguments[0])
     after, completion = execute(call.function.body, callee_env(call, arguments, env))
     return after, completion.value if isinstance(completion, Returned) else None
 

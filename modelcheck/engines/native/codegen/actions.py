@@ -13,6 +13,7 @@ from modelcheck.engines.native.abi import kernel_structs
 from modelcheck.engines.native.codegen import binding_loops, state_access
 from modelcheck.engines.native.codegen.branch_probes import BranchReporter, store_hits
 from modelcheck.engines.native.codegen.compilation_unit import CompilationUnit
+from modelcheck.engines.native.codegen.every_order import emit_comparing_action
 from modelcheck.engines.native.codegen.lowering.choice_pruning import ChoicePruner
 from modelcheck.engines.native.codegen.lowering.context import (
     EmitScope,
@@ -22,6 +23,7 @@ from modelcheck.engines.native.codegen.lowering.statements import allocate_local
 from modelcheck.engines.native.codegen.state_access import StateFields
 from modelcheck.engines.native.codegen.step_labels import emit_label
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.ir.any_order import order_sites
 from modelcheck.ir.module import Action
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import walk_with_callees
@@ -34,6 +36,7 @@ from modelcheck.passes.guard_hoisting import (
     hoist_guards,
     is_closed_guard,
 )
+from modelcheck.passes.order_pruning import prune_orders
 from modelcheck.source.frozen import frozen
 
 _I16: Final = llvm.integer(kernel_structs.ACTION_ID_BITS)
@@ -269,8 +272,10 @@ def is_taken(emitter: FunctionEmitter, status: Value) -> Value:
 
 
 def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _ActionFunction:
-    # an unpruned run evaluates everything anyway
-    if may_choose(*body.body) and not unit.is_thorough:
+    has_sites = unit.spec.has_order_sites and bool(order_sites(body))
+    if has_sites:
+        body = prune_orders(body)
+    elif may_choose(*body.body) and not unit.is_thorough:  # which evaluates everything anyway
         body = hoist_guards(body)
     body = promote_fields(body)
     parameters = body.parameters
@@ -281,17 +286,19 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
     if unit.probes_branches:
         names.append("hits")
         types.append(llvm.WORDS)
+    extra = ["orders"] if has_sites else []
     context = unit.begin_function(
-        name,
+        ".".join((name, *extra)),
         llvm.I32,
-        types,
+        types + [llvm.WORDS] * len(extra),
         BAILED_OUT,
         _DISABLED,
-        names=("state", "out", "choices", *names),
+        names=("state", "out", "choices", *names, *extra),
         is_internal=True,
         noalias=True,
     )
     emitter, (state, out, choices, *words) = context.emitter, context.emitter.arguments
+    orders = words.pop() if has_sites else None
     hits = words.pop() if unit.probes_branches else None
     frame = words[len(parameters) :]
     fields = StateFields(emitter, unit.layout, state, *frame, assigned=written_fields(body.body))
@@ -304,10 +311,10 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
     if hits is not None:
         emitter.branch_count = 0
     pruner = None
-    if any(map(is_closed_guard, walk_with_callees(*body.body))):
+    if not has_sites and any(map(is_closed_guard, walk_with_callees(*body.body))):
         pruner = ChoicePruner(emitter, choices)
     scope = EmitScope(fields, locals=allocate_locals(emitter, body, arguments), return_block=done)
-    emit_body(replace(context, choices=choices, pruner=pruner), body.body, scope)
+    emit_body(replace(context, choices=choices, pruner=pruner, orders=orders), body.body, scope)
     emitter.continue_in(done)
     fields.store_successor(out)
     size = emitter.builder.function.size - _INSTRUCTIONS_PER_PROBE * (emitter.branch_count or 0)
@@ -321,6 +328,11 @@ def _emit_action_function(unit: CompilationUnit, name: str, body: Function) -> _
     function = emitter.finalise()
     if size < _INLINE_THRESHOLD and emitter.arena is None:
         function.attributes.append("alwaysinline")
+    if has_sites:
+        has_choices = may_choose(*body.body)
+        function = emit_comparing_action(
+            unit, name, function, types, has_choices=has_choices, taken=TAKEN, bailed_out=BAILED_OUT
+        )
     return _ActionFunction(function, fields.decoded, len(emitter.probe_hits))
 
 

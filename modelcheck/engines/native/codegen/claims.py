@@ -15,6 +15,7 @@ from modelcheck.engines.native.codegen import binding_loops
 from modelcheck.engines.native.codegen import refinement as refinements
 from modelcheck.engines.native.codegen.actions import ActionEmitter, is_taken
 from modelcheck.engines.native.codegen.coverage_probes import flush_probes
+from modelcheck.engines.native.codegen.every_order import emit_in_every_order
 from modelcheck.engines.native.codegen.lowering.context import EmitScope, LoweringContext
 from modelcheck.engines.native.codegen.lowering.memoisation import Memoiser
 from modelcheck.engines.native.codegen.lowering.statements import allocate_locals, emit_body
@@ -23,11 +24,13 @@ from modelcheck.engines.native.codegen.values.array_runtime import with_temporar
 from modelcheck.engines.native.codegen.values.conversions import try_convert
 from modelcheck.engines.native.codegen.values.ssa_values import TypedValue, alloca_value
 from modelcheck.engines.native.llvm.emitter import I64, FunctionEmitter, LLVMObject, Value
+from modelcheck.ir.any_order import order_sites
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Happened, Possible
 from modelcheck.ir.module import Claim, Refinement
 from modelcheck.ir.stmt import Function
 from modelcheck.passes.coverage_instrumentation import InstrumentedClaims, instrument_claims
+from modelcheck.passes.order_pruning import prune_orders
 from modelcheck.passes.temporal_analysis import SEPARATOR
 from modelcheck.source.frozen import frozen
 
@@ -296,7 +299,25 @@ def _emit_claim(
     context: LoweringContext, claim: Claim, argument_values: list[TypedValue], scope: EmitScope
 ) -> Value:
     """Emit the claim's body for these arguments, and return its truth value."""
-    emitter, function = context.emitter, claim.function
+    emitter, function = context.emitter, prune_orders(claim.function)
+    if not order_sites(claim.function):
+        return _emit_claim_body(context, function, argument_values, scope)
+
+    def run(orders: Value, _is_first: Value) -> Value:
+        inner = replace(context, orders=orders, memoiser=None)  # A table would hold one order.
+        emit = partial(_emit_claim_body, inner, function, argument_values, scope)
+        return emitter.builder.zext(with_temporary_arrays(emitter, emit), I64)
+
+    return emitter.differs(emit_in_every_order(emitter, run), 0)
+
+
+def _emit_claim_body(
+    context: LoweringContext,
+    function: Function,
+    argument_values: list[TypedValue],
+    scope: EmitScope,
+) -> Value:
+    emitter = context.emitter
     names = (parameter.name for parameter in function.parameters)
     arguments = dict(zip(names, argument_values, strict=True))
     done = emitter.new_block("claimed")
@@ -311,7 +332,7 @@ def _emit_claim(
     emit_body(context, function.body, inner)
     emitter.continue_in(done)
     if returned is None:
-        raise Unsupported(claim)
+        raise Unsupported(function)
     return returned.load(emitter).only
 
 

@@ -34,6 +34,8 @@ from modelcheck.ir.module import Claim, Typed
 from modelcheck.ir.stmt import Function
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.passes.temporal_analysis import uses_action_predicates
+from modelcheck.semantics.interpreter.environment import UntestedOrder
+from modelcheck.semantics.interpreter.every_order import find_order_dependences
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.trace import State
 from modelcheck.source.span import Span
@@ -159,6 +161,7 @@ class PythonFallback:
                 self._note_error(after.message, self.system.program.module.actions[action].function)
             else:
                 steps.append((action, self.pack_successor(before, after)))
+        self._require_one_order(state)
         cause = self._require_no_symmetry(self._cause(lambda diagnosis: diagnosis.in_steps(state)))
         self.log.add_expansion(cause, state, [target for _, target in steps])
         return Successors(steps, raised)
@@ -169,6 +172,7 @@ class PythonFallback:
             self.coverage.observe(unpack_state(state, self.layout))
         self._raised_last.clear()
         mask = self._evaluate_claims(self._states, self.to_interned(state), seen, self._raised_last)
+        self._require_one_order(state)
         cause = self._require_no_symmetry(self._cause(lambda diagnosis: diagnosis.in_claims(state)))
         self.log.add_state_check(cause, state)
         return mask | (self._excluded_step_mask if state & self.layout.excluded_mask else 0)
@@ -188,6 +192,8 @@ class PythonFallback:
         mask = self._evaluate_claims(self._steps, self.to_interned(after), seen, self.raisers)
         run.previous = None
         mask |= self._refinement_bits(self.to_interned(before), self.to_interned(after))
+        self._require_one_order(before)  # `happened` runs its actions.
+        self._require_one_order(after, before)
         cause = self._require_no_symmetry(
             self._cause(lambda diagnosis: diagnosis.in_claims(before, after))
         )
@@ -244,6 +250,19 @@ class PythonFallback:
             return self._error or UNKNOWN_CAUSE
         return diagnose(self._diagnosis) or UNKNOWN_CAUSE
 
+    def _require_one_order(self, state: int, before: int | None = None) -> None:
+        """Raise `UntestedOrder` unless the class, which runs in one order, stands for all.
+
+        Without an error, the orders themselves are the likely cause of the bailout.  They are then
+        not compared, since that would be far too slow if it recurred.
+        """
+        module = self.system.program.module
+        if module.has_order_sites:
+            values = unpack_state(state, self.layout)
+            old = None if before is None else unpack_state(before, self.layout)
+            if self._error is None or any(find_order_dependences(module, values, old)):
+                raise UntestedOrder(values, old)
+
     def _require_no_symmetry(self, cause: Cause) -> Cause:
         if self.is_symmetric:
             raise SymmetryUnsound(cause)
@@ -273,6 +292,8 @@ class PythonFallback:
         return mask
 
     def check_deadlock(self, state: int) -> int:
+        self._error = None
+        self._require_one_order(state)
         hits = self.claims.check_deadlock(self.to_interned(state))
         self.raisers.update(hit.raiser for hit in hits if hit.raiser is not None)
         return sum({1 << (DEADLOCK if hit.kind is ClaimKind.DEADLOCK else RAISED) for hit in hits})

@@ -91,7 +91,7 @@ class EncodingLimits:
         loaded = self.spec.loaded
         lacks_steps = bool(self._limited_loops or loaded.omitted_handlers)
         lacks_steps = lacks_steps or self._table_miss is not None or self.order.may_lose_step
-        return lacks_steps or self._is_narrowed
+        return lacks_steps or self.order.untested_order is not None or self._is_narrowed
 
     @cached_property
     def _limited_loops(self) -> list[WhileLoop]:
@@ -167,6 +167,8 @@ class EncodingLimits:
             why = f"the {loops[0].construct} in line {loops[0].span.line} may {loops[0].excess}"
         if spans := self.spec.loaded.omitted_handlers.values():
             why = f"line {min(spans).line} may raise an exception whose handler is not compiled"
+        if untested := self.order.untested_order:
+            why = untested.message
         if self._is_narrowed:
             advice = "declare the bounds" if self.has_sought_lemmas else "try `--find`"
             why = f"a step may leave the bounds taken from the reachable states: {advice}"

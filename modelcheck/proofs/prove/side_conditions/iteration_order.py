@@ -10,6 +10,10 @@ there, while CPython may start with 0 and raise.  Three things can go wrong:
 - `may_lose_step`: conversely, where the canonical order raises, CPython's may not.  The encoding
   then lacks a step, which voids every proof unless `evaluation` is proved.
 
+The encoding also gives each order site (`ir/any_order.py`) the canonical order.  Nothing is proved
+unless `untested_order` is `None`: an exhaustive search or an induction has shown that no other
+order changes a step or claim.
+
 If a side proof fails or runs out of time, the worst is assumed.
 """
 
@@ -27,6 +31,7 @@ from modelcheck.ir.module import NormalModule
 from modelcheck.ir.stmt import Function
 from modelcheck.limits import CancelledError, Deadline, stop_reason
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
+from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs import budgets
 from modelcheck.proofs.encoding.encoder import NO_SYMBOLIC_PARAMETERS, encode_system
 from modelcheck.proofs.encoding.unrolling import Unrolling
@@ -37,6 +42,10 @@ from modelcheck.proofs.parametric.symbolic_parameters import (
     is_first_order,
 )
 from modelcheck.proofs.prove.preparation.smt_encoding import encode_spec
+from modelcheck.proofs.prove.side_conditions.order_sites import (
+    describe_order_sites,
+    with_order_tests,
+)
 from modelcheck.proofs.prove.side_conditions.side_proofs import (
     explore,
     explores_without_error,
@@ -72,11 +81,41 @@ class IterationOrder:
     """The answers of `claim_may_hide_error`, each of which may need a solver."""
 
     @cached_property
+    def untested_order(self) -> Unknown | None:
+        """Why the canonical order of the spec's order sites may not stand for all, if it may not.
+
+        Raises: `UntestedOrder` if an explicit-state search finds that it does not.
+        """
+        module = self.spec.loaded.module
+        if not module.has_order_sites:
+            return None
+        try:
+            is_searched = not self.for_all and explore(self.spec, self.deadline).complete
+            if is_searched or self._orders_agree():
+                return None
+            self.deadline.check_cancelled()
+        except CANCELLATIONS as error:
+            return Unknown(stop_reason(error), describe_order_sites(module))
+        return Unknown(Reason.UNKNOWN, describe_order_sites(module))
+
+    def _orders_agree(self) -> bool:
+        """Prove `evaluation` of a form of the spec in which it fails if two orders differ."""
+        with suppress(ConfigError, EncodingError, TooWideError):
+            canonical = encode_spec(self.spec, self.for_all, self.deadline)
+            if tested := with_order_tests(canonical.system.normal.module):
+                context = self._encode_again(canonical, normalise(tested))
+                goal = k_induction.no_error_goal(context.system)
+                return isinstance(prove_side_goal(context, goal), Proved)
+        return False
+
+    @cached_property
     def hidden_error(self) -> Unknown | None:
         """Why a proof of `evaluation` does not cover every order of a search, if it does not.
 
         Raises: `SpecError` (MC409) if an explicit-state search finds an error that the order hides.
         """
+        if self.untested_order is not None:
+            return self.untested_order
         loops = search_loops(self.spec)
         # The first-order encoding has no order: it evaluates every element.
         if not loops or is_first_order(self.spec.loaded.module, self.for_all):

@@ -79,7 +79,8 @@ def reprove(
 
     def prove(options: CompileOptions) -> Reproof:
         current = spec.for_reloads_with(options)
-        if options.presumed_integers != spec.loaded.options.presumed_integers:
+        has_lost_sites = spec.loaded.module.has_order_sites and not options.presumes_any_order
+        if has_lost_sites or options.presumed_integers != spec.loaded.options.presumed_integers:
             current = reload_spec(current, spec.parameters)
         current = recompile_for_proof(current, for_all)
         require_compiled(current.loaded, "`proved` in the manifest")

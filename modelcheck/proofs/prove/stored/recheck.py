@@ -364,7 +364,8 @@ def _regenerate_certificate(
     `old_sets` are the certificate's names for the counted sets, in order, if those differ.
     """
     if certificate.reachable_set is not None:
-        space = enumerate_states(spec, deadline)
+        is_tested = EncodingLimits(spec, (), deadline).order.untested_order is None
+        space = enumerate_states(spec, deadline) if is_tested else None
         if space is None or not space.expanded or len(certificate.inductions) != 1:
             message = "the reachable set"
             raise certificate_obligations.InvalidCertificateError(message)
@@ -460,7 +461,11 @@ def _load_certified_spec(
     target = spec_loading.Target(target.path, name)
     parameters = tuple(pair for pair in certificate.parameters if pair[0] != ORDER_PARAMETER)
     file, (spec_class,) = spec_loading.load_target(target, parameters)
-    options = CompileOptions(omits_handlers=True, presumed_integers=certificate.presumed_integers)
+    options = CompileOptions(
+        omits_handlers=True,
+        presumed_integers=certificate.presumed_integers,
+        presumes_any_order=True,
+    )
     prepared = spec_loading.prepare_spec(target, parameters, file, spec_class, options)
     prepared = recompile_for_proof(prepared, certificate.unknowns)
     require_compiled(prepared.loaded, "`mc prove`")

@@ -245,8 +245,10 @@ def _emit_next_choice(context: LoweringContext, count: Value) -> Value:
     slot = slot_at(builder.add(depth, emitter.constant(kernel_structs.SELECTED_OFFSET)))
     selected = builder.select(is_in_prefix, builder.load(slot), emitter.constant(0))
     builder.store(selected, slot)
-    builder.store(
-        count, slot_at(builder.add(depth, emitter.constant(kernel_structs.OPTION_COUNTS_OFFSET)))
-    )
+    radix = slot_at(builder.add(depth, emitter.constant(kernel_structs.OPTION_COUNTS_OFFSET)))
+    if context.orders is not None:  # Every order must offer as many options.
+        with emitter.if_then(is_in_prefix):
+            emitter.bail_out_unless(builder.icmp_unsigned("==", count, builder.load(radix)))
+    builder.store(count, radix)
     builder.store(builder.add(depth, emitter.constant(1)), depth_address)
     return selected

@@ -111,6 +111,8 @@ class LoweringContext:
     memoiser: Memoiser | None = None
     pruner: ChoicePruner | None = None
     """Set in an action that has a closed guard."""
+    orders: Value = None
+    """The address of the choice vector for order sites: see `codegen/every_order.py`."""
 
     def emit_value(self, expr: Expr, scope: EmitScope) -> TypedValue:
         """Emit an expression. Raises `Unsupported` if it cannot be compiled."""

@@ -37,6 +37,7 @@ from modelcheck.engines.native.codegen.values.conversions import assign, convert
 from modelcheck.engines.native.codegen.values.ssa_values import TypedValue, zeroed_variable
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, Value
 from modelcheck.ir import stmt as st
+from modelcheck.ir.any_order import chooser
 from modelcheck.ir.expr import Call, FieldRead
 from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.stmt import Stmt
@@ -247,6 +248,8 @@ def inline_helper(context: LoweringContext, call: Call, scope: EmitScope) -> Typ
     fields = scope.before if call.old else scope.fields
     if fields is None:
         raise Unsupported(call)
+    if function.permutes:  # Without `orders`, the choice is `Unsupported`.
+        function, context = chooser(function), replace(context, choices=context.orders, orders=None)
     inline = partial(
         _emit_helper_body, context, function, arguments, EmitScope(fields, scope.before)
     )
