@@ -286,6 +286,12 @@ def untimed_loading(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def without_order_presumption(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Go straight to the accelerator, as a check does once an iteration order has mattered."""
+    monkeypatch.setattr("modelcheck.runner.spec_loading.with_presumed_orders", lambda spec: spec)
+
+
+@pytest.fixture
 def short_searches(monkeypatch: pytest.MonkeyPatch) -> None:
     """End a proof's searches of an infinite model at a small number of states, not at a timeout."""
     from modelcheck.proofs.prove.explicit import counterexamples  # z3 is slow to load

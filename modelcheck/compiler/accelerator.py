@@ -25,17 +25,19 @@ There is no accelerator for a spec with any of these, and its note lists that co
 
 - An observed order of a `Counter`, a `Map`, a dict that serves as a record, or a `defaultdict` that
   one statement reads at two keys.
-- An observed order of a set whose members contain a `tuple[T, ...]`.
 - A constant that is computed on import from the order of a set or a `Map`, or a `defaultdict` whose
   factory converts a collection, as `lambda: list(KEYS)` does.
 - A component without a default, or with an argument that iterates or calls a function other than
   `len`, `range`, `set`, `frozenset` and `partial`.
 - A search that may raise (MC409) in `@init`.
-- A `oneof` in or after an order-dependent loop over a set.  Making the choice first avoids that.
+- A `oneof` in an order-dependent loop over a set.  Making the choice first avoids that.
 - A temporal formula, a `@fair` method or a parameter's domain that may depend on the order of a
   set.
 - A process that holds an object of the state across a `yield`.
 - A refinement, or a use of `vars` or `__dict__`.
+
+Two orders cannot be tried of a set whose members contain a `tuple[T, ...]`, nor before a `oneof`.
+If such a set has too many orders, the tier searches.
 
 An accelerator that merges states is not used where it matters whether a step changes the state:
 with a temporal claim, a constraint on steps, a timeout, `possible` or processes that may be stuck.

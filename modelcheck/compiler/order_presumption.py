@@ -62,11 +62,14 @@ def _compile(spec: LoadedSpec) -> LoadedSpec | None:
     if _notices_merged_orders(module, orders):
         return None
     module = accelerator.in_every_order(module)
+    searches = find_search_sites(with_all_claim_bodies(module), lowered.file.local_modules())
+    if searches and not module.has_order_sites:  # Nothing would start again after an MC409.
+        return None
     return replace(
         lowered,
         module=module,
         options=replace(lowered.options, defers_order_checks=False),
-        searches=find_search_sites(with_all_claim_bodies(module), lowered.file.local_modules()),
+        searches=searches,
         warnings=spec.warnings,
         is_newly_compiled=True,
     )

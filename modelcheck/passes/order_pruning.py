@@ -56,6 +56,8 @@ def _pruned(written: Node, reads: Counter[str]) -> Node:
     match node := replace_children(written, lambda child: _pruned(child, reads)):
         case ex.Call():
             return replace(node, function=prune_orders(node.function))
+        case ex.Convert(operand, ty.ListType()) if permuted_list(operand):
+            return operand
         case st.For(iterable=iterable) if items := permuted_list(iterable):
             escaping = reads - _reads(*cast("st.For", written).body)
             return _without_idle(node, items, {*escaping})
@@ -89,8 +91,6 @@ def _with_any_first(items: Expr) -> Expr:
     match items:
         case ex.Concat(left):
             return replace(items, left=_with_any_first(left))
-        case ex.Convert(operand, ty.ListType()):
-            return replace(items, operand=_with_any_first(operand))
         case ex.ListComprehension(generators=[*outer, ex.Generator(conditions=()) as last]):
             last = replace(last, iterable=_with_any_first(last.iterable))
             return replace(items, generators=(*outer, last))

@@ -88,6 +88,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         report["skipped_checks"] = [*note.skipped_checks]
     elif result.is_accelerated or (not module.has_bodies and result.engine == "native"):
         report["skipped_checks"] = [*notes.skipped_checks(outcome)]
+    if result.has_untried_orders:
+        report["untried_orders"] = True
     report |= notes.cut_short_json(result)
     report |= notes.slowdowns_json(result) | notes.sharding_json(result.sharding)
     report |= notes.cross_check_json(result.cross_check)

@@ -93,16 +93,15 @@ def search_accelerated(
             spec.loaded, keeps_counts=engine_options.keeps_counts, tries_every_order=False
         )
     except SpecError:
-        return search_on_tier(options)
-    return _search(spec, accelerator, options, engine_options, observer, search_on_tier)
+        result = search_on_tier(options)
+    else:
+        result = _search(spec, accelerator, options, engine_options, observer, search_on_tier)
+    return replace(result, has_untried_orders=True)
 
 
 def _reject_set_order(module: Module, untested: UntestedOrder) -> None:
-    """Raise `SpecError` if some order of a set changes a result, even if it is always the same.
-
-    Compiled code has given each iteration its own order, so it may differ where CPython cannot.
-    """
-    found = find_order_dependences(module, untested.state, untested.before, is_consistent=True)
+    """Raise `SpecError` if the order of a set changes a result, in a way that no spec may."""
+    found = find_order_dependences(module, untested.state, untested.before, is_lenient=True)
     for function, binding, span, is_certain in found:
         if is_certain:
             arguments = ", ".join(format_value(value) for _, value in binding)
@@ -123,7 +122,8 @@ def _search(
         result = native_search.run(engine_options, observer)
         if result is None:
             native_search.close()  # The tier may need that memory.
-            return search_on_tier(options)
+            has_sets = accelerator.module.has_order_sites or accelerator.tries_two_orders
+            return replace(search_on_tier(options), has_untried_orders=has_sets)
 
         advice_start = time.monotonic()
         warnings = _VacuityWarnings.of(result)

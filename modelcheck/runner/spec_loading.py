@@ -42,7 +42,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import errors
 from modelcheck.runner.exit_status import exit_code_for_error
 from modelcheck.runner.request import NoteCallback, ignore_note
-from modelcheck.semantics.interpreter.environment import Presumptions
+from modelcheck.semantics.interpreter.environment import Presumptions, UntestedOrder
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
@@ -154,7 +154,7 @@ def build_program(loaded: LoadedSpec) -> Program:
         runtime,
         path_cause=loaded.options.path_cause,
         guards=partial(_action_guards, loaded),
-        searches={site: partial(_order_error, *search) for site, search in loaded.searches.items()},
+        searches={site: partial(_order_error, loaded, *at) for site, at in loaded.searches.items()},
         omitted_handlers=loaded.omitted_handlers,
         parse=running_tree,
         is_speculative=loaded.is_speculative,
@@ -215,7 +215,11 @@ def outdated_forms(loaded: LoadedSpec) -> Iterator[LoadedSpec]:
             yield with_processes(with_histories(lower(file, loaded.module.name, options)))
 
 
-def _order_error(function: str, span: Span, collection: str, error: BaseException) -> SpecError:
+def _order_error(
+    loaded: LoadedSpec, function: str, span: Span, collection: str, error: BaseException
+) -> BaseException:
+    if loaded.module.has_order_sites:  # The accelerator may know the order of this collection.
+        return UntestedOrder()
     from modelcheck.engines.python.tier.state.errors import DictOrderDependence
     from modelcheck.engines.python.value_conversion import format_exception  # start-up time
 

@@ -206,7 +206,5 @@ def with_order_note(result: Result, spec: PreparedSpec, accelerator: LoadedSpec)
         "no symmetry reduction, and fewer vacuity checks: an iteration order may matter at "
         f"{', '.join(places)}"
     )
-    note = result.note or note
-    if accelerator.tries_two_orders:
-        note += "; only two orders of a set were tried"
-    return replace(result, note=note, obstacles=reasons, is_accelerated=True)
+    result = replace(result, note=result.note or note, obstacles=reasons, is_accelerated=True)
+    return replace(result, has_untried_orders=accelerator.tries_two_orders)

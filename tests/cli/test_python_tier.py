@@ -169,6 +169,7 @@ def test_the_note_lists_the_blockers_of_every_action_and_claim_in_the_users_term
     assert "last_key" not in done.err
 
 
+@pytest.mark.usefixtures("without_order_presumption")
 def test_a_local_that_the_compiler_renames_is_not_named(mc: Mc) -> None:
     loop = "x = 1; x = [x]\n        for v in self.writes.values(): x = [v, len(x)]"
     Path("commit.py").write_text(

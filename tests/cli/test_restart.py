@@ -343,6 +343,7 @@ def test_a_table_that_is_too_small_only_after_the_restart_grows(check):
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("without_order_presumption")
 def test_the_python_tier_does_not_fill_the_memory_a_third_time(check):
     loop = "for x in {self.n % 4, 3}: self.last = x * 0"
     text = LATE.format(f"{loop}\n        assert self.n < 390")

@@ -121,7 +121,8 @@ def action(body):
 
 
 @pytest.fixture
-def mc_check(tmp_path, monkeypatch, mc, write_spec):
+def mc_check(tmp_path, monkeypatch, mc, write_spec, request):
+    request.getfixturevalue("without_order_presumption")
     monkeypatch.chdir(tmp_path)
 
     def call(members, options=""):

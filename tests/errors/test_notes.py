@@ -65,6 +65,7 @@ def test_a_note_has_a_help_and_no_operator_from_a_rewrite(name: str) -> None:
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("without_order_presumption")
 def test_the_help_for_symmetric_keys_does_not_sort_them(check) -> None:
     text = (SPECS / "sorted_help_on_symmetric.py").read_text(encoding="utf-8")
     output = check(text)

@@ -49,13 +49,20 @@ from modelcheck import Spec, action, invariant, oneof, possible
 
 class Small(Spec):
     count: int = 0
+    ticks: dict[int, int] = {77: 0}
 
     @action
     def tick(self):
         self.count = (self.count + 1) % 40
+        self.ticks = {self.count: 0, 77: 0}
 
     @invariant
     def needs_an_order(self):
+        return list(self.ticks)[0] >= 0
+"""
+SET_ORDER = """
+    @invariant
+    def needs_the_order_of_a_set(self):
         return list({self.count, 77})[0] >= 0
 """
 POSSIBLE = """
@@ -89,7 +96,8 @@ LONG_LOOP = """
 
 
 @pytest.fixture
-def check_small(tmp_path, capsys, monkeypatch):
+def check_small(tmp_path, capsys, monkeypatch, request):
+    request.getfixturevalue("without_order_presumption")
     monkeypatch.setattr(TRIAL_STEPS, 2000)
 
     def check(members, *options):
@@ -112,7 +120,9 @@ def test_the_tier_finishes_a_small_model_unless_an_option_needs_machine_code(opt
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("members", [POSSIBLE, COUNTER], ids=["cross-check", "counts"])
+@pytest.mark.parametrize(
+    "members", [POSSIBLE, COUNTER, SET_ORDER], ids=["cross-check", "counts", "orders"]
+)
 def test_the_accelerator_searches_where_the_tier_would_report_otherwise(members, check_small):
     assert check_small(members)["engine"] == "native"
 

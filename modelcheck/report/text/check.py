@@ -304,6 +304,8 @@ def add_statistics(rows: LabeledRows, outcome: Outcome) -> None:
         rows.add_wrapped("hunt", _hunt_text(outcome))
     else:
         _add_state_counts(rows, outcome)
+    if result.has_untried_orders:
+        rows.add_wrapped("orders", "only two orders of a set were tried; `sorted(...)` fixes one")
     for label, text in cross_check_rows(result.cross_check, is_restarted=bool(result.restart)):
         rows.add_wrapped(label, text)
     rows.add_paragraphs("warning", outcome.internal_errors)

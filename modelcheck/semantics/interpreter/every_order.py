@@ -6,7 +6,7 @@ they are offered the same options, and all reach the same state, are all disable
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from modelcheck.ir import stmt as st
 from modelcheck.ir.any_order import MAX_ORDERS, chooser, order_sites
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import walk_with_callees
-from modelcheck.ir.values import Value
+from modelcheck.ir.values import MapValue, Record, Value, sorted_canonically
 from modelcheck.semantics.interpreter import evaluation
 from modelcheck.semantics.interpreter.environment import (
     ActionDisabled,
@@ -44,12 +44,14 @@ class OrderDependence(NamedTuple):
 
 
 def find_order_dependences(
-    module: Module, state: State | None, before: State | None = None, *, is_consistent: bool = False
+    module: Module, state: State | None, before: State | None = None, *, is_lenient: bool = False
 ) -> Iterator[OrderDependence]:
     """Yield those of the actions and claims in `state`, or of `@init` for `None`.
 
-    Claims about steps are run only with the state `before`.  With `is_consistent`, equal
-    collections have the same order throughout a run, as one unchanged set has in CPython.
+    Claims about steps are run only with the state `before`.  With `is_lenient`, two things do not
+    count as a difference, since a valid spec may do them.  Equal collections have one order
+    throughout a run, as an unchanged set has in CPython.  And a stored list may have any order,
+    since it may never be read.
     """
     env, functions = Env({}, {}), [module.init]
     if state is not None:
@@ -60,21 +62,21 @@ def find_order_dependences(
     for function in filter(order_sites, functions):
         for binding in enumerate_bindings(function.parameters, env):
             if not isinstance(binding, DomainError):  # A domain has no site.
-                yield from _compare_orders(function, binding, env, is_consistent=is_consistent)
+                yield from _compare_orders(function, binding, env, is_lenient=is_lenient)
 
 
 class _Orders:
     """Gives the sites of one run their orders, from a sequence of choices."""
 
-    def __init__(self, forced: tuple[int, ...], *, is_consistent: bool) -> None:
+    def __init__(self, forced: tuple[int, ...], *, is_lenient: bool) -> None:
         self.choices = ChoiceSequence(forced)
         self._known: dict[Value, Value] = {}
-        self._is_consistent = is_consistent
+        self._is_lenient = is_lenient
         self.reordered: list[Span] = []
         """The sites that have not got the canonical order."""
 
     def __call__(self, site: ex.Call, items: Value) -> Value:
-        if not (self._is_consistent and items in self._known):
+        if not (self._is_lenient and items in self._known):
             shuffle = ex.Call(
                 chooser(site.function), (ex.Literal(items, site.type),), False, site.type
             )
@@ -85,7 +87,7 @@ class _Orders:
 
 
 def _compare_orders(
-    function: st.Function, binding: Binding, env: Env, *, is_consistent: bool
+    function: st.Function, binding: Binding, env: Env, *, is_lenient: bool
 ) -> Iterator[OrderDependence]:
     """Yield at most one dependence, for one binding of a function."""
     env = replace(env, locals=dict(binding))
@@ -95,8 +97,10 @@ def _compare_orders(
         forced_orders: tuple[int, ...] | None = ()
         while forced_orders is not None:
             choices = ChoiceSequence(forced)
-            orders = _Orders(forced_orders, is_consistent=is_consistent)
-            outcomes.append(_outcome(function, env, choices, orders))
+            orders = _Orders(forced_orders, is_lenient=is_lenient)
+            outcomes.append(
+                _outcome(function, replace(env, permute=orders), choices, is_lenient=is_lenient)
+            )
             is_known = None not in outcomes and len(outcomes) <= MAX_ORDERS
             if not is_known or outcomes[-1] != outcomes[0]:
                 span = orders.reordered[-1] if orders.reordered else function.span
@@ -107,17 +111,13 @@ def _compare_orders(
 
 
 def _outcome(
-    function: st.Function,
-    env: Env,
-    choices: ChoiceSequence,
-    permute: Callable[[ex.Call, Value], Value],
+    function: st.Function, env: Env, choices: ChoiceSequence, *, is_lenient: bool
 ) -> object:
     """Return what one run does, for comparison; `None` if CPython may do something else."""
     try:
-        end, completion = evaluation.execute(
-            function.body, replace(env, choices=choices, permute=permute)
-        )
-        result: object = dict(end.fields), getattr(completion, "value", None)
+        end, completion = evaluation.execute(function.body, replace(env, choices=choices))
+        fields = {name: _sort_lists(x) if is_lenient else x for name, x in end.fields.items()}
+        result: object = fields, getattr(completion, "value", None)
     except ActionDisabled:
         result = "disabled"
     except IndexError:  # A forced choice has fewer options than in the canonical order.
@@ -127,6 +127,20 @@ def _outcome(
             return None
         result = "raised"
     return result, [tuple(options) for _, options in choices.offers]
+
+
+def _sort_lists(value: Value) -> Value:
+    match value:
+        case Record(values=values):
+            return replace(value, values=tuple(map(_sort_lists, values)))
+        case MapValue():
+            return MapValue((key, _sort_lists(item)) for key, item in value.items)
+        case frozenset():
+            return frozenset(map(_sort_lists, value))
+        case tuple():
+            return tuple(sorted_canonically(map(_sort_lists, value)))
+        case _:
+            return value
 
 
 def _is_limit(node: object) -> bool:

@@ -49,7 +49,8 @@ def engine_that_agrees(
         return "python"
     expected = _search(text, replace(engine, engine=Engine.PYTHON), keep_going=keep_going)
     if isinstance(actual, str):
-        assert actual == expected, text
+        # The tier tries only two orders of a set.  `test_generated_orders.py` checks MC405.
+        assert actual in (expected, "MC405"), text
         return actual
     assert actual.cross_check is None or actual.cross_check.disagreement is None, text
     assert replace(actual, engine="python", note=None) == expected, text
@@ -256,7 +257,7 @@ _THOROUGH = {
         _spec(*_SET, "for k in {2: 0, 1: 0}:;;    self.x = k"),
         "native",
     ),
-    "a choice after the loop": (_spec(*_SINGLETON, f"{_LAST};;self.x = oneof([0, 1])"), "python"),
+    "a choice after the loop": (_spec(*_SINGLETON, f"{_LAST};;self.x = oneof([0, 1])"), "native"),
     "a length bound that only the tier checks": (
         _spec("d: Annotated[dict[int, int], MaxLen(2)] = {}", _DICT[1], _NEWEST),
         "python",
@@ -293,7 +294,7 @@ _THOROUGH = {
             "self.x = len(list(self.s)[1])",
             _CLAIM("invariant", "self.x != 2"),
         ),
-        "python",
+        "MC405",
     ),
     "the middle of a set that `<` does not order, in init": (
         _spec(
@@ -303,7 +304,7 @@ _THOROUGH = {
             "@init;;def start(self):;;    self.x = list(self.s)[1].value;;"
             + _CLAIM("invariant", "self.x != 0"),
         ),
-        "native",
+        "MC405",
     ),
     "a search that may raise in init": (
         _spec(*_GAP, _ONCE, f"@init;;def start(self):;;    self.x = int({_SEARCH}) - 1"),
@@ -452,7 +453,7 @@ def test_a_dict_is_not_made_a_list_because_another_field_of_its_type_is(use: str
 
 _OBSTACLES = {
     "`oneof`": (
-        _spec(*_SINGLETON, f"{_LAST};;n = oneof([0, 1]);;self.x *= n"),
+        _spec(*_SINGLETON, f"{_LAST} * oneof([0, 1])"),
         ("in self.s:", "in sorted(self.s):"),
     ),
     "keep the iteration order of `self.c`": (
@@ -463,10 +464,6 @@ _OBSTACLES = {
             before="from collections import Counter",
         ),
         ("list(self.c)", "sorted(self.c)"),
-    ),
-    "keep the iteration order of `self.s`": (
-        _spec("s: set[tuple[int, ...]] = {(2,)}", "pass", "self.x = len(list(self.s)[0])"),
-        ("list(self.s)", "sorted(self.s)"),
     ),
     "reads at two keys": (
         _spec(
@@ -482,6 +479,7 @@ _OBSTACLES = {
 
 @pytest.mark.mostly_thorough
 @pytest.mark.parametrize("cause", _OBSTACLES)
+@pytest.mark.usefixtures("without_order_presumption")
 def test_a_report_starts_with_what_prevents_an_accelerator_and_its_rewrite_works(
     cause: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -66,6 +66,7 @@ def test_an_accelerator_that_shares_bodies_has_complete_string_tables() -> None:
 
 
 @pytest.mark.parametrize(("restart", "lowerings"), [(HeldReference, 1), (Misspeculation, 2)])
+@pytest.mark.usefixtures("without_order_presumption")
 def test_a_restart_repeats_a_failed_lowering_only_on_other_presumptions(
     restart: type[Exception], lowerings: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
