@@ -68,7 +68,7 @@ def _compile(spec: LoadedSpec) -> LoadedSpec | None:
     return replace(
         lowered,
         module=module,
-        options=replace(lowered.options, defers_order_checks=False),
+        options=replace(lowered.options, defers_order_checks=False, presumes_any_order=True),
         searches=searches,
         warnings=spec.warnings,
         is_newly_compiled=True,

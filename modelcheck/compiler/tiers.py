@@ -123,8 +123,9 @@ def _lower_once(
 ) -> Compiled | Limited | Rejected:
     """Like `try_lower`, but repeat no failure, and turn a crash of the compiler into a limit."""
     failures = _known_failures(file)
-    if (name, options) in failures:
-        return failures[name, options]
+    key = name, replace(options, presumes_any_order=False)  # Lowering does not read that option.
+    if key in failures:
+        return failures[key]
     try:
         result = try_lower(file, name, options, may_ignore_annotations=True)
     except (ConfigError, MemoryError):
@@ -137,7 +138,7 @@ def _lower_once(
         crash = CompilerFailure(name, cause, hint, is_crash=True, span=file.get_spec(name).span)
         return Limited((crash,), file, options)
     if isinstance(result, Failure):
-        failures[name, options] = result
+        failures[key] = result
     return result
 
 
