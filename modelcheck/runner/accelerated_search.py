@@ -86,7 +86,7 @@ def search_accelerated(
     try:
         return _search(spec, accelerator, options, engine_options, observer, search_on_tier)
     except UntestedOrder as untested:
-        _reject_set_order(accelerator.module, untested)
+        _reject_set_order(spec_to_compile(accelerator.module, options.properties), untested)
     options = replace(options, limits=options.limits.remaining_after(time.monotonic() - start))
     try:
         accelerator = compile_accelerator(
@@ -101,6 +101,8 @@ def search_accelerated(
 
 def _reject_set_order(module: Module, untested: UntestedOrder) -> None:
     """Raise `SpecError` if the order of a set changes a result, in a way that no spec may."""
+    # The search evaluates the other claims only in some states, such as a cover until it is hit.
+    module = replace(module, claims=module.invariants())
     found = find_order_dependences(module, untested.state, untested.before, is_lenient=True)
     for function, binding, span, is_certain in found:
         if is_certain:

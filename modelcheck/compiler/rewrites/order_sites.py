@@ -25,7 +25,7 @@ from modelcheck.ir.iteration_order import has_defined_order
 from modelcheck.ir.module import Typed
 from modelcheck.ir.traversal import Node, replace_children
 from modelcheck.ir.type_relations import element_type
-from modelcheck.passes.expr_properties import may_choose
+from modelcheck.passes.expr_properties import depends_on_choice, may_choose
 
 _UNTESTED_KINDS: Final = (ClaimKind.ASSUME, ClaimKind.RECOVERABLE)
 """Python may evaluate these claims in one order, as it may temporal claims and `@fair` methods."""
@@ -43,6 +43,7 @@ def with_order_sites(
     def rewrite(function: st.Function) -> st.Function:
         if not is_dependent(function):
             return function
+        function = map_functions(function, lambda x: replace(x, body=_with_single_pops(x.body)))
         return _with_needed_sites(function, is_dependent, sets_only=sets_only)
 
     actions = tuple(replace(action, function=rewrite(action.function)) for action in module.actions)
@@ -65,6 +66,29 @@ def without_sorting(module: Typed) -> Typed:
         return any_order(ex.Convert(items.operand, items.type, span=items.span))
 
     return map_functions(module, lambda function: map_body(function, visit))
+
+
+def _with_single_pops(body: Sequence[st.Stmt]) -> tuple[st.Stmt, ...]:
+    """Let `pop` remove the member that it has returned, where the two would be separate sites.
+
+    `x = s.pop()` is lowered to `x = list(s)[0]` and `s = removed(s, list(s)[0])`.
+    """
+    result: list[st.Stmt] = []
+    for statement in body:
+        match result[-1:], statement:
+            case _, st.If(_, then, otherwise):
+                then, otherwise = _with_single_pops(then), _with_single_pops(otherwise)
+                result.append(replace(statement, then=then, otherwise=otherwise))
+            case _, st.For(body=inner):
+                result.append(replace(statement, body=_with_single_pops(inner)))
+            case [st.Assign(st.LocalPlace() as local, member)], st.Assign(
+                _, ex.Removed(key=key) as removal
+            ) if key == member and not depends_on_choice(key, {local.name}):
+                value = replace(removal, key=st.read_variable(local))
+                result.append(replace(statement, value=value))
+            case _:
+                result.append(statement)
+    return tuple(result)
 
 
 def _with_needed_sites(

@@ -79,6 +79,16 @@ PAIRS = {
         step("self.x = len(sorted(self.d, key=lambda k: self.d[k])[1:])"),
         step("self.x = sum(sorted(self.d, key=lambda k: self.d[k])[1:])"),
     ),
+    "pop": (
+        step(
+            "todo = set(self.d)",
+            "self.x = 0",
+            "while todo:",
+            "    k = todo.pop()",
+            "    self.x += k",
+        ),
+        step("todo = dict(self.d)", "for k in list(todo)[:1]:", "    self.x = todo.pop(k)"),
+    ),
     "a guard": (
         step("require(sum(list(self.d)[:3]) > 0)"),
         step("require(sum(list(self.d)[:2]) > 1)"),
@@ -203,6 +213,13 @@ def test_the_report_says_if_only_two_orders_were_tried(size, line, has_note, che
     assert report["verdict"] == "holds"
     assert report.get("untried_orders", False) == has_note
     assert ("only two orders of a set were tried" in mc("check s.py").out) == has_note
+
+
+@pytest.mark.thorough
+def test_a_cover_that_is_reached_in_every_order_may_depend_on_it_later(check):
+    grow = method("action", "self.s.add(min(len(self.s), 1))", name="grow")
+    cover = method("cover", "return next(iter(self.s), 9) == 0")
+    assert check(f"s: set[int] = set()\n{grow}{cover}", "--keep-going")["verdict"] == "holds"
 
 
 # --- Proofs.  The counter has no bound, so no search can show that the orders agree.
