@@ -1,12 +1,13 @@
 """Reduce the number of orders that a step or claim has to be run in, without losing a result.
 
-A site (`ir/any_order.py`) over n elements has n! orders, most of which are alike.  Three rewrites
+A site (`ir/any_order.py`) over n elements has n! orders, most of which are alike.  Four rewrites
 remove those:
 
 1. Filter first.  `[x for x in any_order(xs) if p(x)]` permutes only the elements that pass.  So
    `max(xs, key=f)` has as many orders as its ties have.
 2. Permute the first place only, if no other is read.  `any_order(xs)[0]` has n orders.
-3. Leave out the *idle* elements of a loop, for which its body would do nothing.  Every order of the
+3. Permute the source of a dict comprehension only if two of its keys are equal.
+4. Leave out the *idle* elements of a loop, for which its body would do nothing.  Every order of the
    whole loop is then an order of the others with idle elements in between.  That is right if they
    stay idle, which is tested before each iteration and after the last.
 
@@ -33,6 +34,7 @@ from modelcheck.ir.traversal import (
     free_names,
     reaches_node,
     replace_children,
+    walk_with_callees,
 )
 from modelcheck.ir.type_relations import element_type
 from modelcheck.passes.simplify import FALSE, TRUE
@@ -71,6 +73,8 @@ def _pruned(written: Node, reads: Counter[str]) -> Node:
         case ex.ListComprehension(element, [only]) if items := permuted_list(only.iterable):
             generators = (replace(only, iterable=items),)
             return any_order(ex.ListComprehension(element, generators, ty.ListType(element.type)))
+        case ex.MapComprehension():
+            return _permuted_on_collision(node)
         case ex.Index(items, ex.Literal(0)):
             return replace(node, operand=_with_any_first(items))
         case _:
@@ -97,6 +101,22 @@ def _with_any_first(items: Expr) -> Expr:
         case _:
             permuted = permuted_list(items)
             return items if permuted is None else any_order(permuted, "first")
+
+
+def _permuted_on_collision(table: ex.MapComprehension) -> Expr:
+    clauses = tuple(
+        replace(clause, iterable=permuted_list(clause.iterable) or clause.iterable)
+        for clause in table.generators
+    )
+    plain = replace(table, generators=clauses)
+    # With a further site, the two evaluations below might not have the same iterations.
+    if plain == table or any(map(permuted_list, walk_with_callees(plain))):
+        return table
+    iterations = ex.ListComprehension(TRUE, clauses, ty.IterableType(ty.BOOL, ordered=True))
+    built = ex.Local("the dict", table.type)
+    has_distinct_keys = ex.Compare(ex.Relation.EQ, ex.Size(built), ex.Size(iterations))
+    result = ex.Conditional(has_distinct_keys, built, table, table.type, span=table.span)
+    return ex.Let(built.name, plain, result, table.type, span=table.span)
 
 
 # --- Loops with idle elements.

@@ -89,6 +89,10 @@ PAIRS = {
         ),
         step("todo = dict(self.d)", "for k in list(todo)[:1]:", "    self.x = todo.pop(k)"),
     ),
+    "a dict comprehension": (
+        TWELVE + step("self.x = {k + 1: k for k in self.lines}.get(2, 0)"),
+        step("self.x = {v: k for k, v in self.d.items()}.get(1, 0)"),
+    ),
     "a guard": (
         step("require(sum(list(self.d)[:3]) > 0)"),
         step("require(sum(list(self.d)[:2]) > 1)"),
