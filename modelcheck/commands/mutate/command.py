@@ -26,9 +26,11 @@ import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.commands.mutate.operators import find_mutations
+from modelcheck.commands.mutate.orders import with_accelerator, written_module
 from modelcheck.commands.mutate.report import (
     Mutant,
     MutantStatus,
@@ -300,17 +302,21 @@ def _check_and_plan(target: Target, request: MutateRequest) -> _MutationPlan:
         floor = read_manifest(target.path).min_mutation_score
 
     def plan(presumed: CompileOptions) -> _MutationPlan:
-        spec = spec_loading.prepare_spec(target, parameters, file, spec_class, presumed)
-        require_compiled(spec.loaded, "`mc mutate`")
+        prepare = partial(spec_loading.prepare_spec, target, parameters, file, spec_class)
+        # The presumption about orders is one of the guesses below, so it is made only if needed.
+        spec = declared = prepare(replace(presumed, presumes_any_order=False))
+        if declared.loaded.order_limits is not None:
+            spec = prepare(presumed)
+        require_compiled(with_accelerator(spec).loaded, "`mc mutate`")
         baseline = check_baseline(spec, request.limits, start)
         # With the compiler's guesses, more mutants compile. That changes the score, and so would
         # invalidate the minimum scores in manifests. The mutants therefore get the guesses only if
         # the spec does not compile without them, in which case `plain` raises or has `reasons`.
         with suppress(SpecError):
-            plain = spec_loading.prepare_spec(target, parameters, file, spec_class)
-            spec = spec if plain.loaded.reasons else plain
+            if not (plain := prepare()).loaded.reasons:
+                spec = declared = plain
         module, source = spec.loaded.module, spec.loaded.file.source
-        mutations = find_mutations(module, source)
+        mutations = find_mutations(written_module(declared.loaded), source)
         return _MutationPlan(
             spec=spec.spec,
             target=target,

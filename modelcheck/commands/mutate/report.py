@@ -82,7 +82,8 @@ class Mutant:
     """A mutated spec and its status.
 
     `killed_by` names the claims and covers that detect it first. For a survivor, `trace` is a
-    shortest trace that only the mutant allows, or only the original if `lacks_trace`.
+    shortest trace that only the mutant allows, or only the original if `lacks_trace`. Its states
+    are those of `trace_module`, since only one of the two may be on the Python tier.
     An undecided mutant has a `reason`, and a `detail` if its process has ended with it.
     """
 
@@ -91,6 +92,7 @@ class Mutant:
     killed_by: tuple[str, ...] = ()
     trace: Trace | None = None
     lacks_trace: bool = False
+    trace_module: Typed | None = field(default=None, repr=False, compare=False)
     reason: Reason | Obstacle | None = None
     detail: str = ""
 
@@ -214,7 +216,7 @@ def _survivor_blocks(
     steps = mutant.trace.depth
     rows.add_wrapped("run", f"{steps_text(steps)} (shortest trace that only the {whose} allows)")
     yield rows.text()
-    yield step_table(result.module, mutant.trace, options)
+    yield step_table(mutant.trace_module or result.module, mutant.trace, options)
 
 
 def _reason_text(reason: Reason | Obstacle, detail: str) -> str:
@@ -277,5 +279,5 @@ def _mutant_json(result: MutationResult, mutant: Mutant) -> Json:
         "by": list(mutant.killed_by),
         "reason": None if mutant.reason is None else mutant.reason.value,
         "lacks": mutant.lacks_trace,
-        "trace": None if trace is None else trace_json(trace, result.module),
+        "trace": None if trace is None else trace_json(trace, mutant.trace_module or result.module),
     }

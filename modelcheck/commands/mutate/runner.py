@@ -16,6 +16,11 @@ constraint.
 
 A mutant may break a condition on which the original was compiled, and then be checked without
 compilation. If it survives there, it has no trace.
+
+If the original may observe an iteration order, each mutant is checked as by `mc check`, and
+compared on its order sites or its accelerator (`orders.py`). A comparison may run a step in only
+one order, so a mutant is equivalent only if the searches of both sides have tried every order. If
+the original compiles without that presumption, a mutant that may observe an order is invalid.
 """
 
 from __future__ import annotations
@@ -26,9 +31,14 @@ from contextlib import suppress
 from dataclasses import field, replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from modelcheck.commands.mutate.lockstep import Difference, find_difference
+from modelcheck.commands.mutate.orders import (
+    fields_with_unshared_orders,
+    with_accelerator,
+    written_module,
+)
 from modelcheck.commands.mutate.report import Mutant, MutantStatus, Mutation, Obstacle
 from modelcheck.commands.mutate.sides import FieldTexts, NativeSide, Side, saved_locals
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -53,13 +63,13 @@ from modelcheck.ir.traversal import Node
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded, stop_reason
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.runner.drivers.interpreted_accelerator import HandOver
+from modelcheck.runner.drivers.tier_replay import TierReplay
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.exit_status import BaselineError, spec_status
-from modelcheck.runner.spec_loading import (
-    PreparedSpec,
-)
+from modelcheck.runner.spec_loading import PreparedSpec, with_presumed_orders
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.interpreter.environment import Misspeculation
+from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
@@ -150,6 +160,21 @@ def _search(spec: PreparedSpec, options: Options) -> Result:
     return verdicts.relative_to_constraints(result, spec.loaded.module, ())
 
 
+class _Search(NamedTuple):
+    """A spec, its result, and the code that has searched it as it is, if any."""
+
+    spec: PreparedSpec
+    result: Result
+    code: SharedCode | None
+
+    @property
+    def has_untested_orders(self) -> bool:
+        """Whether an order that the search has not tried may change a reachable step."""
+        is_cut_short = self.result.cutoff not in {None, verdicts.Reason.CONSTRAINT}
+        loaded = self.spec.loaded
+        return loaded.tries_two_orders or (loaded.module.has_order_sites and is_cut_short)
+
+
 @frozen
 class MutantRunner:
     """Checks the mutants of one spec, each within the baseline's limits and on its presumptions."""
@@ -158,23 +183,29 @@ class MutantRunner:
     path: Path
     baseline: Baseline
     _texts: dict[object, FieldTexts] = field(default_factory=dict[object, FieldTexts], repr=False)
-    """By the locals that they ignore."""
+    """By the locals and the orders that they ignore."""
     _original_sides: dict[object, Side] = field(default_factory=dict[object, Side], repr=False)
     """Likewise."""
 
     @cached_property
-    def _original_code(self) -> SharedCode | None:
-        _, code = self._check(self.spec, self.baseline.limits)
-        return code
+    def _may_observe_order(self) -> bool:
+        """Whether the original needs order sites or an accelerator."""
+        return self.spec.loaded.options.presumes_any_order or bool(self.spec.loaded.reasons)
+
+    @cached_property
+    def _original(self) -> PreparedSpec:
+        """The original with an IR."""
+        return with_accelerator(self.spec)
+
+    @cached_property
+    def _original_search(self) -> _Search:
+        return self._check(self._original, self.baseline.limits)
 
     @cached_property
     def _original_digest(self) -> str:
-        return module_digest(self.spec.loaded.module)
+        return module_digest(self._original.loaded.module)
 
-    def _check(
-        self, spec: PreparedSpec, limits: verdicts.Limits
-    ) -> tuple[Result, SharedCode | None]:
-        """Return the result of a spec, and the code that has searched it as it is, if any."""
+    def _check(self, spec: PreparedSpec, limits: verdicts.Limits) -> _Search:
         compiled, capacities = (
             list["SharedCode"](),
             partial(Capacities, estimate=self.baseline.extents),
@@ -185,14 +216,17 @@ class MutantRunner:
         code = next(
             (each for each in reversed(compiled) if each.declared == spec.loaded.module), None
         )
-        return result, code if result.engine == "native" else None
+        return _Search(spec, result, code if result.engine == "native" else None)
 
     def check_mutant(self, mutation: Mutation) -> Mutant:
         """Apply `mutation`, check the mutated spec and classify the result."""
         budget = Deadline(None).with_processor_budget(_MIN_BUDGET_S, extra_s=self.baseline.budget_s)
         original = self.spec.loaded.file
         text = f"{apply_edit(original.source, mutation.span, mutation.text)}\n{_EXTRA_IMPORT}\n"
-        speculation = Speculation(self.spec.loaded.options.presumptions)
+        options = self.spec.loaded.options
+        speculation = Speculation(
+            options.presumptions, presumes_any_order=options.presumes_any_order
+        )
         try:
             parameters = dict(self.spec.parameters)
             file = load_spec_file(self.path, parameters, shown=original.path, text=text)
@@ -212,79 +246,115 @@ class MutantRunner:
     def _lower(self, file: LoadedFile, options: CompileOptions) -> LoadedSpec:
         """Compile the mutated `file`.  Raises: `SpecError` if it is invalid."""
         original, name = self.spec.loaded.options, self.spec.loaded.module.name
-        if options.presumptions == original.presumptions:
+        if options.presumptions == original.presumptions and not self._may_observe_order:
             return lower(
                 file, name, replace(original, repeats_attempt=True), may_ignore_annotations=True
             )
-        # It has broken a presumption, and may now need the Python tier.
-        return with_processes(with_histories(select_tier(file, name, options)))
+        # It has broken a presumption or may observe an order, and so may need the Python tier.
+        loaded = with_processes(with_histories(select_tier(file, name, options)))
+        return with_presumed_orders(loaded)
 
     def _classify(
         self, mutation: Mutation, file: LoadedFile, budget: Deadline, options: CompileOptions
     ) -> Mutant:
         """Check the mutated `file`.  Raises: `Misspeculation`; `SpecError` if it is invalid."""
-        original = self.spec.loaded
-        mutant = budget.run_with_time_limit(partial(self._lower, file, options))
-        if options.presumptions == original.options.presumptions:
-            if _count_no_op_actions(mutant.module) > _count_no_op_actions(original.module):
+        loaded = budget.run_with_time_limit(partial(self._lower, file, options))
+        mutant = compiled = replace(self.spec, loaded=loaded)
+        if self._may_observe_order:
+            compiled = budget.run_with_time_limit(partial(with_accelerator, mutant))
+        module, has_ir = compiled.loaded.module, not compiled.loaded.reasons
+        if has_ir and options.presumptions == self.spec.loaded.options.presumptions:
+            if _count_no_op_actions(module) > _count_no_op_actions(self._original.loaded.module):
                 # Such a spec is accepted, but scoring it would invalidate the floors in manifests.
                 return Mutant(mutation, MutantStatus.REFUSED)
-            if module_digest(mutant.module) == self._original_digest:
+            if module_digest(module) == self._original_digest:
                 return Mutant(mutation, MutantStatus.SAME)
-        prepared = replace(self.spec, loaded=mutant)
         limits = replace(self.baseline.limits, budget_ends_at=budget.budget_ends_at)
-        result, code = self._check(prepared, limits)
-        _, reason, exit_code = spec_status(result)
+        search = self._check(mutant, limits)
+        _, reason, exit_code = spec_status(search.result)
         match exit_code:
-            case ExitCode.HOLDS if mutant.reasons:  # Its states are not comparable.
+            case ExitCode.HOLDS if not has_ir:  # Its states are not comparable.
                 return Mutant(mutation, MutantStatus.UNNOTICED)
             case ExitCode.HOLDS:
-                return self._classify_survivor(mutation, prepared.program, code)
+                return self._classify_survivor(mutation, search, compiled)
             case ExitCode.INCONCLUSIVE:
                 return self._undecided(mutation, verdicts.Reason(reason))
             case _:
-                return Mutant(mutation, MutantStatus.NOTICED, _killed_by(result))
+                return Mutant(mutation, MutantStatus.NOTICED, _killed_by(search.result))
 
     def _classify_survivor(
-        self, mutation: Mutation, mutant: Program, code: SharedCode | None
+        self, mutation: Mutation, search: _Search, compiled: PreparedSpec
     ) -> Mutant:
         """Classify a mutant that passed as surviving or equivalent, by its state graph.
 
-        This needs no budget: it ends at the first transition that the original lacks.
+        `compiled` is the mutant itself, or its accelerator.
         """
-        original, original_code = self.spec.program, self._original_code
-        ignored = saved_locals(mutant) ^ saved_locals(original)
-        texts = self._texts.setdefault(ignored, FieldTexts(ignored))
-
-        def side(program: Program, code: SharedCode | None) -> Side:
-            if code is None:
-                return Side(_modulo_shifts(program), texts)
-            return NativeSide(program, texts, code)
-
-        def compare() -> Difference | None:
-            # An exception may leave the original's side in the middle of a step, so it is put back
-            # only after a comparison has ended.
-            if (original_side := self._original_sides.pop(ignored, None)) is None:
-                original_side = side(original, original_code)
-                original_side.remember_moves()
-            with suppress(LayoutOverflow):  # as when a limit has ended the original's search
-                difference = find_difference(side(mutant, code), original_side)
-                self._original_sides[ignored] = original_side
-                return difference
-            return find_difference(side(mutant, None), side(original, None))
-
+        mutant = search.spec
         try:
-            difference = Deadline.start(self.baseline.limits).run_with_limits(compare)
+            if compiled is not mutant:  # Its verdict may be the tier's, or from two orders.
+                search = self._check(compiled, self.baseline.limits)
+            difference = self._compare(search, self._original_search)
+            if difference is not None:
+                return self._with_trace(mutation, difference, mutant, compiled)
+        except (HandOver, UntestedOrder):  # Compiled code cannot stand in for one of the two.
+            return Mutant(mutation, MutantStatus.UNNOTICED)
         except Misspeculation:
             # The original has raised it, beyond the limit of its own search.  Checking the mutant
             # again on weaker presumptions would not help, and might never end.
             return self._undecided(mutation, Obstacle.COMPARISON)
-        if difference is None:
-            return Mutant(mutation, MutantStatus.SAME)
-        trace, is_of_original = difference
-        if monotonic_sorts(original.module):
-            trace = NormalisedProgram(original if is_of_original else mutant).to_real(trace)
-        return Mutant(mutation, MutantStatus.UNNOTICED, trace=trace, lacks_trace=is_of_original)
+        may_differ = search.has_untested_orders or self._original_search.has_untested_orders
+        return Mutant(mutation, MutantStatus.UNNOTICED if may_differ else MutantStatus.SAME)
+
+    def _compare(self, mutant: _Search, original: _Search) -> Difference | None:
+        """Return a trace that only one of the two allows, if there is one.
+
+        This needs no budget: it ends at the first transition that the original lacks.
+        """
+        mutant_program, original_program = mutant.spec.program, original.spec.program
+        ignored = saved_locals(mutant_program) ^ saved_locals(original_program)
+        unordered = fields_with_unshared_orders(mutant_program.module, original_program.module)
+        key = ignored, unordered
+        if key not in self._texts:
+            fields = written_module(self.spec.loaded).fields
+            types = {index: fields[index].type for index in unordered}
+            self._texts[key] = FieldTexts(ignored, types)
+
+        def side(program: Program, code: SharedCode | None) -> Side:
+            if code is None:
+                return Side(_modulo_shifts(program), self._texts[key])
+            return NativeSide(program, self._texts[key], code)
+
+        def compare() -> Difference | None:
+            # An exception may leave the original's side in the middle of a step, so it is put back
+            # only after a comparison has ended.
+            if (original_side := self._original_sides.pop(key, None)) is None:
+                original_side = side(original_program, original.code)
+                original_side.remember_moves()
+            with suppress(LayoutOverflow):  # as when a limit has ended the original's search
+                difference = find_difference(side(mutant_program, mutant.code), original_side)
+                self._original_sides[key] = original_side
+                return difference
+            return find_difference(side(mutant_program, None), side(original_program, None))
+
+        return Deadline.start(self.baseline.limits).run_with_limits(compare)
+
+    def _with_trace(
+        self, mutation: Mutation, found: Difference, mutant: PreparedSpec, compiled: PreparedSpec
+    ) -> Mutant:
+        """Return a survivor with the trace in the terms of its class.  Raises: `HandOver`."""
+        trace, is_of_original = found
+        owner, compiled = (self.spec, self._original) if is_of_original else (mutant, compiled)
+        if compiled is not owner:
+            trace = TierReplay(owner.program, compiled.loaded.module).adopt_trace(trace)
+        elif monotonic_sorts(self.spec.loaded.module):
+            trace = NormalisedProgram(owner.program).to_real(trace)
+        return Mutant(
+            mutation,
+            MutantStatus.UNNOTICED,
+            trace=trace,
+            lacks_trace=is_of_original,
+            trace_module=owner.loaded.module,
+        )
 
 
 def _modulo_shifts(program: Program) -> Program:

@@ -3,7 +3,8 @@
 Each *side* runs the code that its own check has compiled, so their layouts may differ. So may their
 states: a mutation that removes the last read of a process's local also removes it from the state.
 A state therefore has a meaning only for the side that made it. What the sides have in common is its
-*view*: the values of the fields as text, without such locals.
+*view*: the values of the fields as text, without such locals, and without the orders of dicts that
+only one side stores (`orders.py`).
 
 `Side` runs a program on CPython, and `NativeSide` runs compiled code. Equal values must have equal
 texts on both engines, or an unchanged spec would differ from itself. Every text therefore comes
@@ -14,11 +15,12 @@ Tests: `tests/unit/commands/test_mutants.py`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Hashable
+from collections.abc import Callable, Container, Hashable, Mapping
 from functools import cache, lru_cache
 from itertools import groupby, starmap
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from modelcheck.commands.mutate.orders import without_orders
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.native.abi.packing import unpack, unpack_state
 from modelcheck.engines.options import EngineOptions
@@ -63,24 +65,27 @@ class FieldTexts:
 
     Unpacking a value costs far more than a step, so all mutants with the same `ignored` share
     these caches. Those are the locals that only one side saves. Both sides of a comparison must
-    ignore the same ones.
+    ignore the same ones. The same goes for `unordered`, which has the written type of each field
+    whose dicts are compared without their orders.
     """
 
-    def __init__(self, ignored: Container[_Local]) -> None:
-        self._ignored = ignored
-        self._decoders: dict[Type, Callable[[int], str]] = {}
+    def __init__(self, ignored: Container[_Local], unordered: Mapping[int, Type]) -> None:
+        self._ignored, self._unordered = ignored, unordered
+        self._decoders: dict[tuple[int, Type], Callable[[int], str]] = {}
 
-    def decoder(self, type_: Type) -> Callable[[int], str]:
-        """Return the function from the bits of a packed value to its text."""
+    def decoder(self, field: int, type_: Type) -> Callable[[int], str]:
+        """Return the function from the bits of a field's packed value to its text."""
 
         @lru_cache(_MAX_CACHED)
         def decode(bits: int) -> str:
-            return self.of_value(unpack(bits, type_))
+            return self.of_value(field, unpack(bits, type_))
 
-        return self._decoders.setdefault(type_, decode)
+        return self._decoders.setdefault((field, type_), decode)
 
-    def of_value(self, value: Value) -> str:
-        """Return the text of `value`."""
+    def of_value(self, field: int, value: Value) -> str:
+        """Return the text of a field's `value`."""
+        if field in self._unordered:
+            value = without_orders(value, self._unordered[field])
         return repr(self._shared_part(value) if self._ignored else canonical_key(value))
 
     def _shared_part(self, value: Value) -> object:
@@ -113,7 +118,7 @@ class Side:
         self._has_constraints = bool(program.module.claims_of_kind(ClaimKind.CONSTRAINT))
 
         def interned_text(field: int, value_id: int) -> str:
-            return texts.of_value(self._system.instances.field_value(field, value_id))
+            return texts.of_value(field, self._system.instances.field_value(field, value_id))
 
         self._interned_text = cache(interned_text)
         self._cached_view = lru_cache(_MAX_CACHED)(self._view)
@@ -195,8 +200,8 @@ class NativeSide(Side):
             )
         # The bit offset, mask and decoder of each field.
         self._fields = [
-            (slot.offset, (1 << slot.width) - 1, texts.decoder(slot.field.type))
-            for slot in shared.code.layout.slots
+            (slot.offset, (1 << slot.width) - 1, texts.decoder(field, slot.field.type))
+            for field, slot in enumerate(shared.code.layout.slots)
         ]
 
     def orbit(self, state: PyObject) -> Hashable:

@@ -98,6 +98,11 @@ class TierReplay:
         trace, hit = self.replay(claim.verdict.trace, claim.kind, claim.name)
         return replace(claim, verdict=Violated(trace, hit.binding))
 
+    def adopt_trace(self, trace: Trace) -> Trace:
+        """Return the tier's form of a trace that is about no claim.  Raises: `HandOver`."""
+        with self._model.activate():
+            return Trace(tuple(map(self._model.to_step, self._path(trace))))
+
     def replay(self, trace: Trace, kind: ClaimKind, name: str) -> tuple[Trace, Hit]:
         """Repeat the trace to an invariant's violation, a deadlock or a cover on the tier.
 
