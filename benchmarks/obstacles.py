@@ -2,7 +2,8 @@
 
 Each spec is lowered as `mc check` first lowers it.  A file counts as its slowest class.
 
-Nothing is searched, so this misses a spec that leaves machine code when a presumption fails.
+Nothing is searched, so this misses a spec that leaves machine code when a presumption fails.  A spec
+with order sites is listed as `presumed`, since it moves to its accelerator if an order matters.
 """
 
 from __future__ import annotations
@@ -25,12 +26,14 @@ CORPUS: Final = Path(__file__).parent / "specs" / "implementations"
 
 
 class Tier(IntEnum):
-    """How a spec is searched, best first.  The first two run as machine code."""
+    """How a spec is searched, best first.  The first three run as machine code."""
 
     COMPILED = 0
-    ACCELERATED = 1
-    PYTHON = 2
-    REJECTED = 3
+    PRESUMED = 1
+    """Compiled on the presumption that no iteration order matters."""
+    ACCELERATED = 2
+    PYTHON = 3
+    REJECTED = 4
 
 
 @dataclass(frozen=True)
@@ -45,7 +48,7 @@ def lower_file(path: Path) -> Lowered:
     """Lower the specs of a file, without a search."""
     try:
         file = load_spec_file(path, {})
-        options = CompileOptions(presumed_integers=FIRST_INTEGERS)
+        options = CompileOptions(presumed_integers=FIRST_INTEGERS, presumes_any_order=True)
         specs = [
             prepare_spec(Target(path, None), (), file, x, options).loaded for x in file.main_specs()
         ]
@@ -53,7 +56,8 @@ def lower_file(path: Path) -> Lowered:
         return Lowered(Tier.REJECTED, error.diagnostics)
     uncompiled = [spec for spec in specs if spec.reasons]
     if not uncompiled:
-        return Lowered(Tier.COMPILED, ())
+        has_sites = any(spec.module.has_order_sites for spec in specs)
+        return Lowered(Tier.PRESUMED if has_sites else Tier.COMPILED, ())
     tier, reasons = Tier.ACCELERATED, [x for spec in uncompiled for x in spec.reasons]
     try:
         for spec in uncompiled:
