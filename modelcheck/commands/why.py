@@ -18,9 +18,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from modelcheck.commands.replay import command
-from modelcheck.engines.replay import RejectedStep
+from modelcheck.engines.python.spec_model import spec_model
+from modelcheck.engines.replay import RejectedStep, replay_transitions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.errors import NoResult
@@ -30,8 +32,12 @@ from modelcheck.runner.histories import explain_claim_result
 from modelcheck.runner.spec_runner import with_blocked_actions
 from modelcheck.semantics.results.analyses import TraceAnalysis
 from modelcheck.semantics.results.verdict import Limits
+from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.traces.why.explainer import explain
+
+_MAX_REPEATED_CYCLES: Final = 6
+"""One round of a cycle nearly always settles the order; a reversal or rotation takes more."""
 
 
 def load_counterexample(
@@ -50,9 +56,30 @@ def load_counterexample(
     if "::" in source or source.endswith((".py", ".tla")) or Path(source).is_dir():
         return command.find_trace(source, parameters, name, limits=limits, hunt_seed=hunt_seed)
     path = Path(source)
-    return command.load_saved_trace(
+    loaded = command.load_saved_trace(
         spec or command.saved_report_target(path, name), parameters, path, name
     )
+    return _with_closed_cycle(loaded)
+
+
+def _with_closed_cycle(loaded: command.LoadedTrace) -> command.LoadedTrace:
+    """Repeat the cycle of a lasso until it returns to the same orders of dicts.
+
+    A search with order sites stores no order, but the Python tier, which replays its trace, does.
+    """
+    loop, steps = loaded.loop, loaded.trace.steps
+    if loop is None or loaded.spec.loaded.order_limits is None:
+        return loaded
+    cycle = steps[loop + 1 :]
+    unrolled = (*steps, *cycle * _MAX_REPEATED_CYCLES)
+    path = replay_transitions(spec_model(loaded.spec.program), Trace(unrolled))
+    if isinstance(path, RejectedStep) or not cycle:
+        return loaded
+    starts: dict[object, int] = {}
+    for end in range(loop, len(path), len(cycle)):
+        if (start := starts.setdefault(path[end].target, end)) < end:
+            return replace(loaded, trace=Trace(unrolled[: end + 1]), loop=start)
+    return loaded
 
 
 def explain_counterexample(
