@@ -13,6 +13,9 @@ Python tier.  Each item below is followed by what needs it, and by a test under 
 `ReleaseHistory.is_newly_compiled`
     Manifests that were written on the Python tier, which `gate/tier_manifests.py` excuses.
     `test_a_short_manifest_passes_with_a_note_if_its_spec_is_newly_compiled`
+`CompileOptions.presumes_any_order`, which the gate turns off in some searches
+    Manifests and summary pages up to 0.6.0 of specs that now have order sites.
+    `golden/test_released_orders.py`
 `Imitation.UNCHECKED_BOUNDS`
     Stores and certificates of specs with a bound such as `MultipleOf`, which went unchecked.
     `test_an_earlier_certificate_stands_if_the_bounds_hold`

@@ -44,6 +44,8 @@ class Job:
     """The manifest's `distinctStates`, if it has any and the job `may_give_up`."""
     may_give_up: bool = False
     """Whether `search_with_budgets` may leave the search unfinished."""
+    presumes_any_order: bool = True
+    """Whether the spec may be compiled with order sites, as it was not up to release 0.6.0."""
 
     @property
     def is_variant(self) -> bool:

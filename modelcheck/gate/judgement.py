@@ -274,6 +274,7 @@ class _Judge:
             violations=verdict.violations,
             is_partial=actual.was_given_up,
             has_path_states=actual.unreduced.has_path_states,
+            has_order_sites=actual.module.has_order_sites,
         )
 
 

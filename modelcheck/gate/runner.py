@@ -58,6 +58,7 @@ from modelcheck.runner.spec_loading import (
 )
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
 from modelcheck.runner.speculation import Speculation
+from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.results.verdict import (
     NO_LIMITS,
     Limits,
@@ -79,6 +80,10 @@ _MODEL_LABEL = "mutants"
 
 _MANY_JOBS: Final = 10
 """With more jobs, compiling every bundled component for the cross-check in advance pays off."""
+
+_OUTDATED_PAGES: Final = (
+    "some specs now need fewer states than the summary page says; `mc gate --write` updates it"
+)
 
 _NOT_LIMITS: Final = frozenset({Reason.CONSTRAINT, Reason.CROSS_CHECK})
 
@@ -115,16 +120,29 @@ def run_gate(request: GateRequest, observer: GateObserver) -> GateResult:
             cause = IncompleteCheck(path, reason.value, "run the gate again")
             row = failed_row(path, _MODEL_LABEL, (cause,), ExitCode.INCONCLUSIVE)
             all_rows += (replace(row, stopped=reason),)
+    notes = [*plan.notes, *(note for row in all_rows for note in row.notes)]
     if plan.folder is not None and not any(row.findings for row in all_rows):
         stale = tuple(stale_pages(plan.folder, rows.items()))
+        if stale and not [*stale_pages(plan.folder, _with_counts_of_tier(rows, request).items())]:
+            stale = ()
+            notes.append(_OUTDATED_PAGES)
         all_rows += (failed_row(str(plan.folder.path), None, stale),) if stale else ()
     code = worst_exit_code(row.exit_code for row in all_rows)
-    notes = [*plan.notes, *(note for row in all_rows for note in row.notes)]
     notes += plan.warnings if code is ExitCode.HOLDS else ()  # failures take priority
     seconds = time.perf_counter() - start
     return GateResult(
         str(request.path), all_rows, seconds, code, plan.skipped, tuple(dict.fromkeys(notes))
     )
+
+
+def _with_counts_of_tier(rows: dict[Job, GateRow], request: GateRequest) -> dict[Job, GateRow]:
+    """Search the specs with order sites again, for the counts that a released summary page has."""
+    with_sites = (job for job, row in rows.items() if row.has_order_sites)
+    listed = [job for job in with_sites if not (job.is_variant or job.is_slow)]
+    # Without a hash, the result is not cached.
+    on_tier = [replace(job, presumes_any_order=False, source_hash=None) for job in listed]
+    found = zip(listed, run_jobs(on_tier, request, lambda _, __: None), strict=True)
+    return rows | {job: replace(rows[job], figures=row.figures) for job, row in found}
 
 
 def _manifests_with_min_score(specs: Iterable[Path]) -> list[tuple[str, Manifest]]:
@@ -236,7 +254,11 @@ def _check_model(job: Job, limits: Limits, workers: int | None, settled: list[Ga
 def _search_speculatively(
     job: Job, workers: int | None, settled: list[GateRow], _: SpecRequest, context: SpecContext
 ) -> Iterator[Searches]:
-    speculation = Speculation()
+    # What is found within a budget depends on which states are merged.  Released manifests that
+    # have only violations list those of the Python tier, so all such results come from there.
+    speculation = Speculation(
+        presumes_any_order=job.presumes_any_order and not job.expected.is_partial
+    )
     while True:
         with speculation.attempt(context) as presumed:
             searched = _search_with_and_without_symmetry(job, workers, settled, presumed)
@@ -275,6 +297,8 @@ def _search_with_and_without_symmetry(
         options, unreduced, was_given_up = search_with_budgets(job, spec.loaded, options, search)
         # Such a search never finishes, so a manifest can record only its violations.
         was_given_up |= unreduced.stopped is Reason.MERGED and bool(unreduced.violated)
+        if was_given_up and module.has_order_sites:  # See `_search_speculatively`.
+            raise UntestedOrder
         is_last = was_given_up or spec.loaded.reasons or unreduced.cutoff is Reason.INTERRUPTED
         if not is_last and needs_orbits(job, module) and native_unavailable_reason() is None:
             postpone_deadline(context.limits.seconds or 0)

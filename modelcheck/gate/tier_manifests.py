@@ -13,6 +13,11 @@ For example, a spec adds two keys to a dict, in either order. The tier stored bo
 manifest has `distinctStates = 5`. Compiled code finds 4 states. The second search finds 5 again, so
 the expectation becomes 4, with a note that suggests `mc gate --write`.
 
+A spec with order sites (`compiler/order_presumption.py`) is such a case, since release 0.6.0 ran it
+on the tier. `gate/runner.py` does two more things for it. It takes a result that has only
+violations from the tier, whose budgets of states reach other depths. And it accepts a summary page
+that has the tier's counts. `tests/golden/test_released_orders.py` tests all of this.
+
 Tests: `tests/cli/gate/test_newly_compiled.py`. These fail if too much is excused:
 
     counts     `test_the_larger_counts_of_the_tier_pass_while_they_are_true`
@@ -33,6 +38,7 @@ from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.gate import comparison
 from modelcheck.host.overrun import postpone_deadline
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.ir.module import Module
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
 from modelcheck.runner.engine_selection import search_and_cross_check
@@ -62,14 +68,16 @@ def allow_for_python_tier(
     Requires: the digest of the claims matches, or there is none and the spec is newly compiled.
     """
     notes: list[str] = []
-    if _has_key_of_compiled_spec(expected):
+    if _has_key_of_compiled_spec(expected, actual.module):
         return expected, notes
     is_on_tier = bool(spec.loaded.reasons)  # These say why it is not compiled.
-    has_grown = (expected.distinct or 0) < actual.unreduced.statistics.distinct
+    recorded, current = expected.distinct or 0, actual.unreduced.statistics.distinct
     if _has_counts_of_tier(expected, spec, actual.unreduced, limits, workers):
         expected = _with_counts(expected, actual.unreduced.statistics)
-        direction = "more" if has_grown else "fewer"
+        direction = "more" if recorded < current else "fewer"
         change = f"needs {direction} states" if is_on_tier else "compiles to other counts"
+        if actual.module.has_order_sites and current < recorded:
+            change = f"needs only {current:,} states instead of {recorded:,}"
         if sharing_fields(spec):
             change = "keeps the members of its defaults, and has other counts"
         notes.append(f"`{actual.spec}` now {change}; `mc gate --write` records them")
@@ -86,12 +94,15 @@ def allow_for_python_tier(
     return expected, notes
 
 
-def _has_key_of_compiled_spec(expected: Expectation) -> bool:
+def _has_key_of_compiled_spec(expected: Expectation, module: Module) -> bool:
     """Return whether the manifest has a key that is never written on the tier.
 
     Their absence shows nothing, since older manifests lack `vacuityChecked` in any case.
     """
-    return expected.is_vacuity_checked or expected.orbits is not None or bool(expected.proved)
+    # A proof for every size has compiled such a spec before, by presuming that there are no ties.
+    may_be_proved_on_tier = module.has_order_sites and bool(expected.for_all)
+    has_proof = bool(expected.proved) and not may_be_proved_on_tier
+    return expected.is_vacuity_checked or expected.orbits is not None or has_proof
 
 
 def _seems_unedited(

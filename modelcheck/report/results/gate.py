@@ -46,6 +46,7 @@ class GateRow:
     is_partial: bool = False
     """Whether the search was given up after its violations, which are all that `found` has."""
     has_path_states: bool = False
+    has_order_sites: bool = False
 
     @property
     def file(self) -> str:
