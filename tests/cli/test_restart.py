@@ -345,9 +345,10 @@ def test_a_table_that_is_too_small_only_after_the_restart_grows(check):
 @pytest.mark.thorough
 @pytest.mark.usefixtures("without_order_presumption")
 def test_the_python_tier_does_not_fill_the_memory_a_third_time(check):
-    loop = "for x in {self.n % 4, 3}: self.last = x * 0"
-    text = LATE.format(f"{loop}\n        assert self.n < 390")
-    Path("spec.py").write_text(text.replace("n: int = 0", "n: int = 0\n    last: int = 0"))
+    first_key = "self.seen[self.n % 2] = 0; self.first = next(iter(self.seen))"  # An order matters.
+    text = LATE.format(f"{first_key}\n        assert self.n < 390")
+    fields = "n: int = 0\n    first: int = 0\n    seen: dict[int, int] = {}"
+    Path("spec.py").write_text(text.replace("n: int = 0", fields))
     report = check()
     assert (report["exit_code"], report["restart"]["abandoned"]) == (20, "the spec is not compiled")
 

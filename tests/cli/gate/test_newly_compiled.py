@@ -165,8 +165,9 @@ def test_a_written_manifest_fails_once_a_claim_is_vacuous(is_short, tmp_path, ca
 
 
 ACCELERATED = SPEC.replace(
-    'memoryview(b"")', "for x in {self.n, 3}:\n            self.last = x * 0"
-).replace("n: int = 0", "n: int = 0\n    last: int = 0")
+    'memoryview(b"")', "self.seen[2 - self.n] = 0\n        self.first = next(iter(self.seen))"
+).replace("n: int = 0", "n: int = 0\n    first: int = 0\n    seen: dict[int, int] = {}")
+"""The order of `seen` matters, so the presumption that none does fails."""
 uncompiled = pytest.mark.parametrize("text", [SPEC, ACCELERATED], ids=["tier", "accelerated"])
 
 
