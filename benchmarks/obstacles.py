@@ -2,8 +2,8 @@
 
 Each spec is lowered as `mc check` first lowers it.  A file counts as its slowest class.
 
-Nothing is searched, so this misses a spec that leaves machine code when a presumption fails.  A spec
-with order sites is listed as `presumed`, since it moves to its accelerator if an order matters.
+Nothing is searched, so this misses a spec that leaves machine code when a presumption fails.
+One with order sites is listed as `presumed`, since it moves to its accelerator if an order matters.
 """
 
 from __future__ import annotations

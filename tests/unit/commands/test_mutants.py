@@ -22,10 +22,8 @@ from modelcheck.commands.mutate.report import Mutant, MutantStatus, MutationKind
 from modelcheck.commands.mutate.runner import Baseline, MutantRunner, check_baseline
 from modelcheck.compiler.options import CompileOptions, DictRecords
 from modelcheck.compiler.pipeline import lower
-from modelcheck.engines.options import Options
 from modelcheck.engines.random_walk import PythonStepper
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.spec_loading import Target, load_target, prepare_single_spec, prepare_spec
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.semantics.results.verdict import Limits, Reason
@@ -605,8 +603,8 @@ def test_a_presumption_that_fails_in_the_original_does_not_restart_the_mutant(tm
         and "job" in file.source.line(mutation.span.line)
     )
     checker = MutantRunner(spec, path, Baseline(Limits(states=1000)))
-    stopped = empty_result(spec.program, Options(), Reason.STATES)  # as if a limit had ended it
-    vars(checker)["_original_search"] = runner._Search(spec, stopped, None)
+    # As if a limit had ended the original's search.
+    vars(checker)["_original_search"] = SimpleNamespace(spec=spec, code=None)
     assert checker.check_mutant(unnamed).status is MutantStatus.UNDECIDED
 
 

@@ -96,7 +96,7 @@ FIFO = replace_once(QUEUE, "+ 1)", "+ 2)")
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("text", [AUCTION, QUEUE, FIFO], ids=["auction", "queue", "fifo"])
-def test_each_mutant_has_the_verdict_of_its_own_check(text, tmp_path, capsys):
+def test_each_mutant_has_the_verdict_of_its_own_check(text, tmp_path):
     result = run_mutation(tmp_path, text)
     assert not schema_errors(json.loads(mutants_json(result)))
     assert result.with_status(MutantStatus.NOTICED)
@@ -111,9 +111,10 @@ def test_each_mutant_has_the_verdict_of_its_own_check(text, tmp_path, capsys):
 
 
 @pytest.mark.thorough
-def test_order_sites_neither_hide_nor_add_mutations(tmp_path):
+@pytest.mark.parametrize("spec", [QUEUE, FIFO], ids=["sites", "accelerator"])
+def test_the_rewrites_for_orders_neither_hide_nor_add_mutations(spec, tmp_path):
     text = replace_once(
-        QUEUE,
+        spec,
         "        self.waiting = {}\n",
         "        for n in self.waiting:\n"
         "            if n < 1:\n"
@@ -121,12 +122,12 @@ def test_order_sites_neither_hide_nor_add_mutations(tmp_path):
         "        self.waiting = {}\n",
     )
     twin = text.replace("for n in self.waiting", "for n in sorted(self.waiting)")
-    with_sites, compiled = run_mutation(tmp_path, text), run_mutation(tmp_path, twin)
-    assert with_sites.module.has_order_sites
+    rewritten, compiled = run_mutation(tmp_path, text), run_mutation(tmp_path, twin)
+    assert rewritten.module.has_order_sites or not rewritten.module.has_bodies
     assert not compiled.module.has_order_sites
     ours, theirs = (
         [(each.change.span.line, each.change.kind) for each in result.mutants]
-        for result in (with_sites, compiled)
+        for result in (rewritten, compiled)
     )
     assert ours == theirs
 
