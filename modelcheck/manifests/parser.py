@@ -282,7 +282,8 @@ def is_partial(table: Table) -> bool:
     and skips the search with symmetry reduction. It fails if one is missing or has another length,
     or if it meets a further one.
 
-    `--write` gives up after 1,024,000 states, or 16,000 if the spec is not compiled. It gives up
+    `--write` gives up after 1,024,000 states, or 16,000 if the spec is not compiled. If the spec
+    may depend on an iteration order, it then records what it finds in 16,000 states. It gives up
     after 1,000 if those are already 250 steps deep, as when each step appends to a list. But it
     always goes on until it has a violation or, for a variant, each one in its `breaks`.
 
