@@ -410,3 +410,14 @@ def test_a_stop_at_the_memory_limit_says_whether_the_run_compiled(mc_check, monk
         monkeypatch.setattr("modelcheck.engines.native.jit.compiler.HAS_COMPILED", Event())
         notes = mc_check(*SAFETY, "--no-restart", "--memory", "8G").err
         assert ("compiling took part of the memory limit" in notes) == is_cold
+
+
+@pytest.mark.thorough
+
+# Append to tests/cli/test_restart.py.  The accelerator alone decides this after the restart.
+def test_an_order_that_matters_only_after_the_restart_is_decided(check):
+    late = "if self.n > 390: self.seen[self.n % 2] = 0; self.first = next(iter(self.seen))"
+    fields = "n: int = 0\n    first: int = 0\n    seen: dict[int, int] = {}"
+    Path("spec.py").write_text(LATE.format(late).replace("n: int = 0", fields))
+    report = check("--property", "unnamed")
+    assert (report["exit_code"], report["restart"]["abandoned"]) == (0, None)

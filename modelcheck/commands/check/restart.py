@@ -38,7 +38,7 @@ from modelcheck.report.profile import add_profile
 from modelcheck.report.terminal import LabeledRows, RenderOptions
 from modelcheck.runner.engine_selection import NEEDS_PYTHON, search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.interpreter.environment import Misspeculation
+from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.verdict import Inconclusive, Reason, Restart, Result
 from modelcheck.source.diagnostic import SpecError
@@ -98,10 +98,10 @@ def restart_compressed(
         why = inconclusive_reason_text(stop_reason(error))
     except Misspeculation as error:
         # `text` shows integers that a compiled table of strings lacks, and `site` is a `try` whose
-        # handler was left out. With either, the spec may compile on a better guess. Starting over
-        # discards the first result, so time must be unlimited, and that result must have no
-        # violation, not even an `unconfirmed` one, which was found but not replayed.
-        can_recompile = error.text or error.site
+        # handler was left out. With either, the spec may compile on a better guess, and after an
+        # untested order as an accelerator. Starting over discards the first result, so time must be
+        # unlimited, and that result must have no violation, not even an `unconfirmed` one.
+        can_recompile = error.text or error.site or isinstance(error, UntestedOrder)
         has_violations = first.violations or first.unconfirmed
         if can_recompile and not has_violations and options.limits.seconds is None:
             raise
