@@ -101,8 +101,10 @@ _NESTED: Final = _Collection(
         "(len(row) for row in self.t.values())",
     ),
     (
-        "for row in self.t.values():\n    for k in row:\n        if k == n:\n"
-        "            self.x = k\n            return",
+        (
+            "for row in self.t.values():\n    for k in row:\n        if k == n:\n"
+            "            self.x = k\n            return"
+        ),
         "require(self.t)\nself.x = len(max(self.t.values(), key=len))",
     ),
     (
@@ -118,8 +120,10 @@ _DEFAULTDICT: Final = _Collection(
     ("self.g", "self.g.get(0, set())", "[len(group) for group in self.g.values()]"),
     (
         "for k in self.g[n % 2]:\n    if k == n:\n        self.x = k\n        break",
-        "for j, group in self.g.items():\n    if j == n:\n        self.x = len(group)\n"
-        "        break",
+        (
+            "for j, group in self.g.items():\n    if j == n:\n        self.x = len(group)\n"
+            "        break"
+        ),
     ),
     (
         "for k in self.g[n % 2]:\n    self.x = k",
@@ -135,10 +139,14 @@ _COUNTER: Final = _Collection(
     (
         "require(self.c)\nself.x = self.c[self.c.most_common(1)[0][0]]",
         "require(self.c)\nself.x = self.c[max(self.c, key=lambda k: self.c[k])]",
-        "require(self.c.total() < 4)\nfor k in self.c.elements():\n    if k == n:\n"
-        "        self.x = k\n        break",
-        "require(self.c[n] > 0)\nself.c[n] -= 1\nfor k in self.c:\n    if self.c[k] == 0:\n"
-        "        self.x = k",
+        (
+            "require(self.c.total() < 4)\nfor k in self.c.elements():\n    if k == n:\n"
+            "        self.x = k\n        break"
+        ),
+        (
+            "require(self.c[n] > 0)\nself.c[n] -= 1\nfor k in self.c:\n    if self.c[k] == 0:\n"
+            "        self.x = k"
+        ),
     ),
     (
         "require(self.c)\nself.x = self.c.most_common(1)[0][0]",
@@ -160,7 +168,7 @@ _SORT: Final = _Collection(
     (
         "require(self.votes)\nself.x = self.votes[max(self.votes, key=lambda p: self.votes[p])]",
         "q = oneof(Node)\nfor p in Node:\n    if p == q:\n        self.votes[p] = n\n        break",
-        "require(len(self.votes) == 2)\nself.votes[next(p for p in Node if p not in self.votes)] = 0",
+        "require(SIZE == 2)\nself.votes[next(p for p in Node if p not in self.votes)] = 0",
         "for p in Node:\n    if self.votes.get(p) == n:\n        self.x = n\n        break",
     ),
     (
@@ -250,41 +258,62 @@ _RISKY_STEPS: Final = (
 )
 _RARE_STATES: Final = ("SIZE == 3 and self.x == 1", "SIZE == 2 and self.x == 3 and n == 0")
 
-_WIDE_FIELDS: Final = "keys: set[int] = set(range(WIDTH))\nbusy: set[int] = set()"
+_WIDE_COLLECTIONS: Final = (
+    ("keys: set[int] = set(range(WIDTH))", "self.keys.discard(0)"),
+    ("keys: set[int] = set(range(WIDTH))", "self.keys.discard(0)"),
+    ("keys: dict[int, int] = {k: 0 for k in range(WIDTH)}", "self.keys.pop(0, None)"),
+)
+"""A field, and a statement that removes one of its elements."""
 _WIDE_FILLS: Final = (
     "self.busy = {n}",
     "self.busy = {n, WIDTH - 1}",
     "self.busy = {2 * n % WIDTH, 1}",
 )
-_WIDE_ITERABLES: Final = ("self.keys", "self.keys", "list(self.keys)", "{k: 0 for k in self.keys}")
+_WIDE_ITERABLES: Final = (
+    *("self.keys",) * 4,
+    "list(self.keys)",
+    "[v for v in self.keys if v != 5]",
+)
 _WIDE_HARMLESS: Final = (
     "for k in ITEMS:\n    if k in self.busy:\n        self.x = (self.x + k) % 2",
     "for k in ITEMS:\n    if k not in self.busy:\n        continue\n    self.x = 1\n    break",
     "for k in ITEMS:\n    j = k + 1\n    if j in self.busy:\n        self.x = (self.x + j) % 2",
-    "for k in ITEMS:\n    if k in self.busy:\n        self.busy.remove(k)\n"
-    "        self.x = len(self.busy)",
-    "for k in ITEMS:\n    if k in self.busy:\n        require(k != 2)\n        self.x = 1 - self.x % 2",
+    (
+        "for k in ITEMS:\n    if k in self.busy:\n        self.busy.remove(k)\n"
+        "        self.x = len(self.busy)"
+    ),
+    "for k in ITEMS:\n    if k in self.busy:\n        require(k != 2)\n        self.x ^= 1",
     "for k in ITEMS:\n    if k in self.busy or self.x == 1:\n        self.x = 1",
     "self.x = next((1 for k in ITEMS if k in self.busy), 0)",
 )
 _WIDE_RISKY: Final = (
     "for k in ITEMS:\n    if k in self.busy:\n        self.x = k % 2",
-    "for k in ITEMS:\n    if k in self.busy:\n        self.x = 1\n    elif k == 3 and self.x == 1:\n"
-    "        self.x = 4\n        break",
+    (
+        "for k in ITEMS:\n    if k in self.busy:\n        self.x = 1\n"
+        "    elif k == 3 and self.x == 1:\n        self.x = 4\n        break"
+    ),
     "for k in ITEMS:\n    if k in self.busy:\n        self.busy = {(k + 1) % WIDTH}",
     "self.x = 0\nfor k in ITEMS:\n    if k == 2 * self.x:\n        self.x += 1",
     # Only between the two busy elements is the third one awake.
-    "count = 0\nfor k in ITEMS:\n    if k in self.busy:\n        count += 1\n"
-    "    elif k == 3 and count == 1 and len(self.busy) == 2:\n        self.x = 4",
-    "count = 0\nfor k in ITEMS:\n    is_due = k == 3 and count > 0\n"
-    "    if k in self.busy or is_due:\n        count += 1\nself.x = count % 2",
+    (
+        "count = 0\nfor k in ITEMS:\n    if k in self.busy:\n        count += 1\n"
+        "    elif k == 3 and count == 1 and len(self.busy) == 2:\n        self.x = 4"
+    ),
+    (
+        "count = 0\nfor k in ITEMS:\n    is_due = k == 3 and count > 0\n"
+        "    if k in self.busy or is_due:\n        count += 1\nself.x = count % 2"
+    ),
     # The temporary reaches the next iteration, or the code after the loop.
-    "last = 0\nfor k in ITEMS:\n    last = k\n    if k in self.busy:\n        self.x = 1\n"
-    "self.x = int(last == 2)",
-    "last = 9\nfor k in ITEMS:\n    before = last\n    last = k\n"
-    "    if k in self.busy and before == 3:\n        self.x = 4",
+    (
+        "last = 0\nfor k in ITEMS:\n    last = k\n    if k in self.busy:\n        self.x = 1\n"
+        "self.x = int(last == 2)"
+    ),
+    (
+        "last = 9\nfor k in ITEMS:\n    before = last\n    last = k\n"
+        "    if k in self.busy and before == 3:\n        self.x = 4"
+    ),
 )
-_WIDTHS: Final = (4, 4, 4, 5, 5, 5, 6, 6, 7)
+_WIDTHS: Final = (4, 4, 4, 4, 5, 5, 5, 6, 6, 7)
 
 _CLAIMS: Final = (
     ("@invariant", "VALUE != 4"),
@@ -302,7 +331,13 @@ _CLAIMS: Final = (
 def generate(seed: int, number: int) -> str:
     """Return the text of a file with the spec `S`, which has at most a few thousand states."""
     draw = RandomSource(seeded_randint(seed, number))
-    members = _wide_members(draw) if draw.one_in(5) else _narrow_members(draw)
+    if draw.one_in(4):
+        members = _wide_members(draw)
+    else:
+        collection = draw.pick(_COLLECTIONS)
+        members = _narrow_members(draw, collection)
+        if draw.one_in(5):
+            members += _bystander(draw, collection)
     members.append(_method("@invariant", "safe(self) -> bool", "return self.x != 4"))
     return _HEADER + indent("\n".join(["x: int = 0", *members]), "    ") + "\n"
 
@@ -325,19 +360,19 @@ def _wide_members(draw: RandomSource) -> list[str]:
     """Return members with a loop over 4 to 7 elements, of which at most two are busy at first."""
     width = draw.pick(_WIDTHS)
     loop = draw.pick(_WIDE_RISKY if draw.one_in(2) else _WIDE_HARMLESS)
+    keys, removal = draw.pick(_WIDE_COLLECTIONS)
     members = (
-        _WIDE_FIELDS,
+        f"{keys}\nbusy: set[int] = set()",
         _action("fill", draw.pick(_WIDE_FILLS)),
         _method("@action", "sweep(self) -> None", loop),
-        _method("@action", "leave(self) -> None", "self.keys.discard(0)\nself.x = 0"),
+        _method("@action", "leave(self) -> None", f"{removal}\nself.x = 0"),
     )
     items = draw.pick(_WIDE_ITERABLES)
     return [text.replace("WIDTH", str(width)).replace("ITEMS", items) for text in members]
 
 
-def _narrow_members(draw: RandomSource) -> list[str]:
+def _narrow_members(draw: RandomSource, collection: _Collection) -> list[str]:
     """Return members that iterate one collection of up to four elements, in one to three places."""
-    collection = draw.pick(_COLLECTIONS)
     fill = draw.pick(collection.fills)
     if draw.one_in(4):
         fill = f"require(SIZE < {draw.number(1, 3)})\n{fill}"
@@ -371,6 +406,16 @@ def _narrow_members(draw: RandomSource) -> list[str]:
         else:
             members.append(_action(f"step{place}", f"self.x = self.{name}(n)"))
     return [member.replace("SIZE", f"({collection.size})") for member in members]
+
+
+def _bystander(draw: RandomSource, main: _Collection) -> list[str]:
+    """Return members that harmlessly iterate a small collection other than `main`."""
+    collection = draw.pick([each for each in (_SET, _DICT, _COUNTER) if each is not main])
+    return [
+        collection.fields,
+        _action("add", f"require(n < 2)\n{collection.fills[0]}"),
+        _action("use", _step(draw, collection, is_risky=False)),
+    ]
 
 
 def _stopping(member: str) -> str:

@@ -80,7 +80,7 @@ def _is_rejected(path: Path, baseline: Path | None) -> bool:
         outcome = _check(path, keep_going=True, uses_symmetry=False, engine=Engine.PYTHON)
         return not isinstance(outcome, Outcome)
     command = [baseline, "check", path, "--keep-going"]
-    finished = subprocess.run(command, capture_output=True, check=False)  # noqa: S603
+    finished = subprocess.run(command, capture_output=True, check=False)
     return finished.returncode == _INVALID_SPEC_EXIT_CODE
 
 
