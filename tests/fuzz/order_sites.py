@@ -316,14 +316,13 @@ _WIDE_RISKY: Final = (
 _WIDTHS: Final = (4, 4, 4, 4, 5, 5, 5, 6, 6, 7)
 
 _CLAIMS: Final = (
-    ("@invariant", "VALUE != 4"),
-    ("@invariant", "VALUE != 4"),
-    ("@invariant", "VALUE != 3 or self.x != 1"),
-    ("@step_invariant", "old(self).x == self.x or VALUE != 4"),
-    ("@step_invariant", "old(self).x == self.x or OLD_VALUE + VALUE < 6"),
-    ("@cover", "VALUE > 2"),
-    ("@constraint(within=True)", "VALUE < 3"),
-    ("@final", "VALUE < 3"),
+    ("@invariant", "TEST"),
+    ("@invariant", "self.x != 1 or TEST"),
+    ("@step_invariant", "old(self).x == self.x or TEST"),
+    ("@step_invariant", "old(self).x == self.x or OLD_TEST"),
+    ("@cover", "not (TEST)"),
+    ("@constraint(within=True)", "TEST"),
+    ("@final", "TEST"),
 )
 """A step invariant here is true of any stuttering step."""
 
@@ -379,8 +378,8 @@ def _narrow_members(draw: RandomSource, collection: _Collection) -> list[str]:
     members = [collection.fields, _action("fill", fill)]
     if not draw.one_in(3):
         members.append(_action("drain", draw.pick(collection.drains)))
-    places = draw.number(1, 3)
-    risky_place = draw.number(0, places - 1) if draw.number(1, 3) > 1 else None
+    places = draw.pick((1, 2, 2, 3))
+    risky_place = None if draw.one_in(4) else draw.pick((0, places - 1, places - 1))
     has_init = not collection.starts
     for place in range(places):
         is_risky = place == risky_place
@@ -391,12 +390,16 @@ def _narrow_members(draw: RandomSource, collection: _Collection) -> list[str]:
             members.append(_action(f"step{place}", _step(draw, collection, is_risky), decorator))
             continue
         name = f"value{place}"
-        members.append(_helper(name, _fragment(draw, collection, is_risky)))
+        fragment = _fragment(draw, collection, is_risky)
+        members.append(_helper(name, fragment))
         call = f"{name}({draw.number(0, 2)})"
         if kind == "claim":
-            decorator, test = draw.pick(_CLAIMS)
-            test = test.replace("OLD_VALUE", f"old(self).{call}").replace("VALUE", f"self.{call}")
-            members.append(_method(decorator, f"claim{place}(self) -> bool", f"return {test}"))
+            forbids_four = "ACC = 4" in fragment or (not is_risky and draw.one_in(2))
+            test = f"SIZE < 2 or self.{call} != {4 if forbids_four else draw.number(0, 2)}"
+            test = test.replace("SIZE", collection.size)
+            decorator, body = draw.pick(_CLAIMS)
+            body = body.replace("OLD_TEST", test.replace("self", "old(self)")).replace("TEST", test)
+            members.append(_method(decorator, f"claim{place}(self) -> bool", f"return {body}"))
             if decorator == "@final":  # It counts only where no action is enabled.
                 members = [_stopping(member) for member in members]
         elif kind == "init" and not has_init:

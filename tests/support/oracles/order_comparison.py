@@ -9,6 +9,7 @@ import subprocess
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Final
 from unittest.mock import patch
 
@@ -28,6 +29,7 @@ _TWO_ORDERS_NOTE: Final = "only two orders of a set were tried"
 _INVALID_SPEC_EXIT_CODE: Final = 150
 _RARE_SHARE: Final = 0.1
 _BMC_DEPTH: Final = 5
+_SEARCH_FOR_ORDERS: Final = "modelcheck.proofs.prove.side_conditions.iteration_order.explore"
 
 
 def compare_orders(
@@ -127,7 +129,7 @@ def _compare_verdicts(result: Result, expected: Exploration) -> None:
 def _compare_proofs(path: Path, refuted: set[str]) -> Counter[str]:
     """Check that no claim is proved that some order refutes.
 
-    The searches with which `mc prove` begins would answer for the prover, so they are off.
+    On so small a model, an explicit search would answer for the prover, so those are off.
     """
     bmc = CheckRequest(
         str(path),
@@ -135,8 +137,12 @@ def _compare_proofs(path: Path, refuted: set[str]) -> Counter[str]:
         engine_options=EngineOptions(workers=1, cross_check=0),
         is_bounded=True,
     )
-    without_test = patch("modelcheck.proofs.prove.command.check_presumptions")
-    with limited_z3(), without_first_search(), without_test:
+    with (
+        limited_z3(),
+        without_first_search(),
+        patch("modelcheck.proofs.prove.command.check_presumptions"),
+        patch(_SEARCH_FOR_ORDERS, return_value=SimpleNamespace(complete=False)),
+    ):
         outcomes = {
             "bmc": _only(check(bmc, in_process=True)),
             "prove": _only(prove_all(ProveRequest(str(path), k=1, cross_check=0))),
@@ -146,7 +152,7 @@ def _compare_proofs(path: Path, refuted: set[str]) -> Counter[str]:
         if isinstance(outcome, Outcome):
             wrong = outcome.result.held & refuted
             assert not wrong, f"`mc {command}` proves what some order refutes: {wrong}"
-        answer = "not proved" if isinstance(outcome, Outcome) else "refused"
+        answer = "not proved" if isinstance(outcome, Outcome) else _describe_path(outcome)
         tally[f"mc {command} on a refuted claim: {answer}"] += 1
     return tally
 
