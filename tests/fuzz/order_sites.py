@@ -384,7 +384,8 @@ def _narrow_members(draw: RandomSource, collection: _Collection) -> list[str]:
     for place in range(places):
         is_risky = place == risky_place
         # The first place is an action, so that `x` changes.
-        kind = draw.pick(("action", "claim", "claim", "helper", "init")) if place else "action"
+        kinds = ("action", "helper", "init", *("claim",) * (6 if is_risky else 2))
+        kind = draw.pick(kinds) if place else "action"
         if kind == "action":
             decorator = "@action(timeout=True)" if draw.one_in(8) else "@action"
             members.append(_action(f"step{place}", _step(draw, collection, is_risky), decorator))
@@ -395,8 +396,8 @@ def _narrow_members(draw: RandomSource, collection: _Collection) -> list[str]:
         call = f"{name}({draw.number(0, 2)})"
         if kind == "claim":
             forbids_four = "ACC = 4" in fragment or (not is_risky and draw.one_in(2))
-            test = f"SIZE < 2 or self.{call} != {4 if forbids_four else draw.number(0, 2)}"
-            test = test.replace("SIZE", collection.size)
+            forbidden = "4" if forbids_four else draw.pick(("0", "1", "2", "self.x"))
+            test = f"{collection.size} < {draw.number(2, 3)} or self.{call} != {forbidden}"
             decorator, body = draw.pick(_CLAIMS)
             body = body.replace("OLD_TEST", test.replace("self", "old(self)")).replace("TEST", test)
             members.append(_method(decorator, f"claim{place}(self) -> bool", f"return {body}"))
