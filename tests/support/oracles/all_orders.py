@@ -362,7 +362,7 @@ class _Search:
             found.hits.setdefault("evaluation", depth + 1)
         successors = [*{self._key(step): step for step in steps if step != _RAISED}.values()]
         before = self._instance(state)
-        self._names["old"] = lambda _: before  # pyright: ignore[reportUnknownLambdaType]
+        self._names["old"] = lambda _: before
         for successor in successors:
             self._check_claims(("step_invariant",), successor, depth + 1)
         return successors

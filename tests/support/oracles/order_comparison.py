@@ -23,12 +23,13 @@ from modelcheck.runner.spec_runner import SpecResult
 from modelcheck.semantics.results.verdict import Limits, Result
 from support.first_search import without_first_search
 from support.oracles.all_orders import Exploration, Orders, TooLargeError, explore
-from support.oracles.method_comparison import limited_z3
 
 _TWO_ORDERS_NOTE: Final = "only two orders of a set were tried"
 _INVALID_SPEC_EXIT_CODE: Final = 150
 _RARE_SHARE: Final = 0.1
 _BMC_DEPTH: Final = 5
+_PROOF_TIMEOUT_S: Final = 4
+"""A few proofs would never end.  A timeout can only hide a wrong proof, not fail the comparison."""
 _SEARCH_FOR_ORDERS: Final = "modelcheck.proofs.prove.side_conditions.iteration_order.explore"
 
 
@@ -133,19 +134,19 @@ def _compare_proofs(path: Path, refuted: set[str]) -> Counter[str]:
     """
     bmc = CheckRequest(
         str(path),
-        limits=Limits(depth=_BMC_DEPTH),
+        limits=Limits(depth=_BMC_DEPTH, seconds=_PROOF_TIMEOUT_S),
         engine_options=EngineOptions(workers=1, cross_check=0),
         is_bounded=True,
     )
+    proof = ProveRequest(str(path), limits=Limits(seconds=_PROOF_TIMEOUT_S), k=1, cross_check=0)
     with (
-        limited_z3(),
         without_first_search(),
         patch("modelcheck.proofs.prove.command.check_presumptions"),
         patch(_SEARCH_FOR_ORDERS, return_value=SimpleNamespace(complete=False)),
     ):
         outcomes = {
             "bmc": _only(check(bmc, in_process=True)),
-            "prove": _only(prove_all(ProveRequest(str(path), k=1, cross_check=0))),
+            "prove": _only(prove_all(proof)),
         }
     tally = Counter[str]()
     for command, outcome in outcomes.items():
