@@ -48,6 +48,8 @@ REACHABILITY_S: Final = 2.0
 """The search for the first state of a counterexample to induction (`verdicts`)."""
 ITERATION_ORDER_S: Final = 20.0
 """An exhaustive search that shows that nothing raises, to save an induction (`iteration_order`)."""
+ORDER_SITES_S: Final = 20.0
+"""The induction that shows that no iteration order changes a step or claim (`iteration_order`)."""
 
 # An induction assumes that the fields are within their bounds.  That follows from `evaluation`, the
 # built-in claim that nothing raises or exceeds a bound.  If it is not proved, `field_bounds` tries

@@ -93,10 +93,8 @@ def search_accelerated(
             spec.loaded, keeps_counts=engine_options.keeps_counts, tries_every_order=False
         )
     except SpecError:
-        result = search_on_tier(options)
-    else:
-        result = _search(spec, accelerator, options, engine_options, observer, search_on_tier)
-    return replace(result, has_untried_orders=True)
+        return search_on_tier(options)
+    return _search(spec, accelerator, options, engine_options, observer, search_on_tier)
 
 
 def _reject_set_order(module: Module, untested: UntestedOrder) -> None:
@@ -124,8 +122,7 @@ def _search(
         result = native_search.run(engine_options, observer)
         if result is None:
             native_search.close()  # The tier may need that memory.
-            has_sets = accelerator.module.has_order_sites or accelerator.tries_two_orders
-            return replace(search_on_tier(options), has_untried_orders=has_sets)
+            return search_on_tier(options)
 
         advice_start = time.monotonic()
         warnings = _VacuityWarnings.of(result)
@@ -136,7 +133,7 @@ def _search(
             tier_result = search_on_tier(tier_search.options)
             if _supersedes(tier_result, result):
                 tier_search.accept()
-                return tier_result
+                return replace(tier_result, has_untried_orders=accelerator.tries_two_orders)
             result = warnings.trim(result, cutoff=tier_result.cutoff)
         else:
             result = warnings.trim(result, cutoff=None)

@@ -403,7 +403,10 @@ def _search_in_python(
     if spec.loaded.module.has_order_sites:  # The class runs in one order.
         raise UntestedOrder
     announce_one_worker(engine_options.workers, observer)
-    return explore(spec.program, remaining(), observer)
+    result, description = explore(spec.program, remaining(), observer), spec.loaded.description
+    if spec.loaded.order_limits is None or description is None:
+        return result
+    return replace(result, has_untried_orders=description.control.has_reversed_set)
 
 
 def _try_native_engine(

@@ -97,6 +97,8 @@ class StepControl:
         self.is_reversed = False
         self.saw_set_order = False
         """Whether code that may depend on the order has iterated over a set."""
+        self.has_reversed_set = False
+        """Whether that has ever led to a run in a second order.  Nothing clears it."""
         self.saw_map_order = False
         """Whether the keys of a `Map` have been sorted."""
         self.saw_ties = False
@@ -195,6 +197,7 @@ class StepControl:
         if ordered is not iterable and is_a(iterable, (set, frozenset)):
             self.saw_set_order = True
             if self.is_reversed:
+                self.has_reversed_set = True
                 ordered.reverse()
                 shift = self.rotation % len(ordered)
                 ordered[:] = ordered[shift:] + ordered[:shift]

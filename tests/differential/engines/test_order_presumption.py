@@ -219,6 +219,12 @@ def test_the_report_says_if_only_two_orders_were_tried(size, line, has_note, che
     assert ("only two orders of a set were tried" in mc("check s.py").out) == has_note
 
 
+def test_a_spec_without_an_accelerator_has_that_note_too(check):
+    count = method("action", "self.c[0] = 1", "for k in self.c:", "    self.d[0] = k", name="count")
+    report = check(f"c: Counter[int] = Counter()\n{_members(3, 'self.x = list(self.s)[1]')}{count}")
+    assert (report["engine"], report["untried_orders"]) == ("python", True)
+
+
 @pytest.mark.thorough
 def test_a_cover_that_is_reached_in_every_order_may_depend_on_it_later(check):
     grow = method("action", "self.s.add(min(len(self.s), 1))", name="grow")

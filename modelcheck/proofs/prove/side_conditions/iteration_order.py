@@ -91,7 +91,8 @@ class IterationOrder:
             return None
         try:
             is_searched = not self.for_all and explore(self.spec, self.deadline).complete
-            if is_searched or self._orders_agree():
+            share = self.deadline.with_processor_budget(budgets.ORDER_SITES_S)
+            if is_searched or replace(self, deadline=share)._orders_agree():  # noqa: SLF001
                 return None
             self.deadline.check_cancelled()
         except CANCELLATIONS as error:
@@ -100,7 +101,7 @@ class IterationOrder:
 
     def _orders_agree(self) -> bool:
         """Prove `evaluation` of a form of the spec in which it fails if two orders differ."""
-        with suppress(ConfigError, EncodingError, TooWideError):
+        with suppress(ConfigError, EncodingError, TooWideError, CancelledError):
             canonical = encode_spec(self.spec, self.for_all, self.deadline)
             if tested := with_order_tests(canonical.system.normal.module):
                 context = self._encode_again(canonical, normalise(tested))
