@@ -62,6 +62,7 @@ from modelcheck.compiler.lowering.core.access_paths import (
 )
 from modelcheck.compiler.lowering.core.effects import is_identity_test
 from modelcheck.compiler.lowering.core.method_rewrites import DEEP_COPY
+from modelcheck.compiler.lowering.primitives.counters import as_live_view
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
@@ -308,13 +309,14 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
 
     def enter_loop(self, loop: st.For, state: AliasState) -> AliasState:
         self.diagnostics += check_lazy_loop(loop, self.call_graph)
-        if (place := _untouched_iterable(loop)) is not None:
+        iterable = as_live_view(loop.iterable)
+        if (place := _untouched_iterable(replace(loop, iterable=iterable))) is not None:
             self.untouched[self._loop_root(loop)] = self._place_root(place)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
             self.keys[self._loop_root(loop)] = distinct_loop_variables(loop)
         return {
             **state,
-            self._loop_root(loop): PointsTo(self._evaluate_shape(loop.iterable, state), loop.span),
+            self._loop_root(loop): PointsTo(self._evaluate_shape(iterable, state), loop.span),
         }
 
     def enter_iteration(self, loop: st.For, state: AliasState) -> AliasState:

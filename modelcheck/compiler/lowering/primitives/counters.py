@@ -41,6 +41,25 @@ def _bag_as_dict(operand: Expr, type_: BagType, span: Span) -> Expr:
     return ex.MapComprehension(element, count, (generator,), MapType(type_.element, INT), span=span)
 
 
+def as_live_view(iterable: Expr) -> Expr:
+    """Return `items()`, `values()` or `keys()` of a bag as a view of the bag, and not of a copy.
+
+    The result is only for the alias analysis.  Any other iterable is returned as it is.
+    """
+    match iterable:
+        case ex.Items(table) | ex.MapValues(table) | ex.Keys(table):
+            pass
+        case _:
+            return iterable
+    match table:
+        case ex.MapComprehension(value=ex.CountOf(bag)) if isinstance(
+            bag.type, BagType
+        ) and table == _bag_as_dict(bag, bag.type, table.span):
+            return replace(iterable, operand=bag)
+        case _:
+            return iterable
+
+
 def _lower_items(operand: Expr, type_: BagType, node: ast.Call, scope: Scope) -> Expr:
     match_arguments(node, scope, "bag.items()", min_args=0)
     counts = _bag_as_dict(operand, type_, scope.span(node))
