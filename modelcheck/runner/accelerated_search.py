@@ -58,7 +58,7 @@ from modelcheck.runner.drivers.tier_replay import TierReplay
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.tier_trial import with_order_note
 from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.interpreter.every_order import find_order_dependences
+from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
 from modelcheck.semantics.results import vacuity
 from modelcheck.semantics.results.verdict import Advice, Reason, Result
 from modelcheck.source.diagnostic import SpecError
@@ -101,7 +101,9 @@ def _reject_set_order(module: Module, untested: UntestedOrder) -> None:
     """Raise `SpecError` if the order of a set changes a result, in a way that no spec may."""
     # The search evaluates the other claims only in some states, such as a cover until it is hit.
     module = replace(module, claims=module.invariants())
-    found = find_order_dependences(module, untested.state, untested.before, is_lenient=True)
+    found = find_order_dependences(
+        module, new_budget(), untested.state, untested.before, is_lenient=True
+    )
     for function, binding, span, is_certain in found:
         if is_certain:
             arguments = ", ".join(format_value(value) for _, value in binding)

@@ -26,8 +26,8 @@ _PRESUMPTIONS: Final = (
     "If TLC stops because one lacks an entry, export again with the same constants as TLC's."
 )
 _ONE_ORDER: Final = (
-    "Where the spec iterates a set or dict, this module takes one order. It means the same as\n"
-    "the spec for the constants with which `mc check` searches every state, and notes no order."
+    "Where the spec iterates a set or dict, this module takes one order. TLC does not test that\n"
+    "no other matters. `mc check` does, so run it with the same constants too."
 )
 _OMITTED_HANDLERS: Final = (
     "The handlers of implicit exceptions are omitted. This module means the same as the spec\n"

@@ -49,7 +49,7 @@ from modelcheck.runner.drivers.searched import (
     Visited,
 )
 from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.interpreter.every_order import find_order_dependences
+from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
@@ -103,7 +103,7 @@ def explore(
         allow_memory(_MIN_SHARDED_BYTES)
     module, deadline = program.module, Deadline.start(limits, observer)
     if module.has_order_sites:  # The class computes most initial states, in one order.
-        dependences = find_order_dependences(module, None)
+        dependences = find_order_dependences(module, new_budget(), None)
         if deadline.run_with_limits(lambda: any(dependences)):
             raise UntestedOrder
     group = symmetry.TRIVIAL_GROUP

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
@@ -32,6 +32,8 @@ from modelcheck.semantics.interpreter.transition_system import (
 from modelcheck.semantics.trace import Binding, State
 from modelcheck.source.span import Span
 
+_MAX_REORDERED_RUNS: Final = 3000
+
 
 class OrderDependence(NamedTuple):
     """A call of a step or claim whose result may depend on the order of the site at `span`."""
@@ -43,8 +45,18 @@ class OrderDependence(NamedTuple):
     """Whether two orders have differed.  Otherwise some order could not be run."""
 
 
+def new_budget() -> Iterator[int]:
+    """Return a supply of runs in another order than the first, which lasts for about a second."""
+    return iter(range(_MAX_REORDERED_RUNS))
+
+
 def find_order_dependences(
-    module: Module, state: State | None, before: State | None = None, *, is_lenient: bool = False
+    module: Module,
+    budget: Iterator[int],
+    state: State | None,
+    before: State | None = None,
+    *,
+    is_lenient: bool = False,
 ) -> Iterator[OrderDependence]:
     """Yield those of the actions and claims in `state`, or of `@init` for `None`.
 
@@ -62,7 +74,7 @@ def find_order_dependences(
     for function in filter(order_sites, functions):
         for binding in enumerate_bindings(function.parameters, env):
             if not isinstance(binding, DomainError):  # A domain has no site.
-                yield from _compare_orders(function, binding, env, is_lenient=is_lenient)
+                yield from _compare_orders(function, binding, env, budget, is_lenient=is_lenient)
 
 
 class _Orders:
@@ -87,7 +99,7 @@ class _Orders:
 
 
 def _compare_orders(
-    function: st.Function, binding: Binding, env: Env, *, is_lenient: bool
+    function: st.Function, binding: Binding, env: Env, budget: Iterator[int], *, is_lenient: bool
 ) -> Iterator[OrderDependence]:
     """Yield at most one dependence, for one binding of a function."""
     env = replace(env, locals=dict(binding))
@@ -102,6 +114,7 @@ def _compare_orders(
                 _outcome(function, replace(env, permute=orders), choices, is_lenient=is_lenient)
             )
             is_known = None not in outcomes and len(outcomes) <= MAX_ORDERS
+            is_known &= not forced_orders or next(budget, None) is not None
             if not is_known or outcomes[-1] != outcomes[0]:
                 span = orders.reordered[-1] if orders.reordered else function.span
                 yield OrderDependence(function, binding, span, is_certain=is_known)

@@ -35,7 +35,7 @@ from modelcheck.ir.stmt import Function
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.passes.temporal_analysis import uses_action_predicates
 from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.interpreter.every_order import find_order_dependences
+from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.trace import State
 from modelcheck.source.span import Span
@@ -85,6 +85,7 @@ class PythonFallback:
         """
         self.log: SlowPathLog = SlowPathLog()
         self._diagnosis = diagnosis
+        self._order_budget = new_budget()
         self._error: Cause | None = None
         """The first evaluation error in the current call."""
         self.compiled = compiled or system.program.module
@@ -260,7 +261,9 @@ class PythonFallback:
         if module.has_order_sites:
             values = unpack_state(state, self.layout)
             old = None if before is None else unpack_state(before, self.layout)
-            if self._error is None or any(find_order_dependences(module, values, old)):
+            if self._error is None or any(
+                find_order_dependences(module, self._order_budget, values, old)
+            ):
                 raise UntestedOrder(values, old)
 
     def _require_no_symmetry(self, cause: Cause) -> Cause:

@@ -47,7 +47,7 @@ def with_order_tests(module: Typed) -> Typed | None:
 
 
 def _ordered(root: Function, *, is_reversed: bool) -> Function:
-    """Return `root` without sites: with the canonical order, or else with a chosen one."""
+    """Return `root` without sites: in canonical order or, for the "reversed" run, a chosen one."""
 
     def resolve(function: Function) -> Function:
         if function.permutes and is_reversed:
