@@ -13,11 +13,13 @@ from modelcheck.runner.spec_loading import prepare_single_spec
 PAGE = Path(__file__).parents[2] / "docs" / "reference" / "language" / "not-compiled.md"
 ROWS = re.findall(r"(?m)^\| (`mc .*) \| (\w+) \| (\w+) \|$", PAGE.read_text("utf-8"))
 CELLS = {
-    name: {"native": compiled, "presumed": compiled, "accelerated": other, "tier": other}
+    name: dict.fromkeys(["native", "presumed", "any order"], compiled)
+    | {"accelerated": other, "tier": other}
     for names, compiled, other in ROWS
     for name in re.findall(r"`(?:mc )?(.*?)`", names)
 }
-CELLS["--engine native"] = CELLS["--store"] | {"accelerated": "yes"}  # as the page's text says
+# These two are as the page's text says.
+CELLS["--engine native"] = CELLS["mutate"] = CELLS["mutate"] | {"accelerated": "yes"}
 COMMANDS = {
     "check": "check",
     "--hunt": "check --hunt --time 1",
@@ -51,6 +53,7 @@ class Jobs(Spec):
 STATEMENTS = {
     "native": "pass",
     "presumed": 'self.name = f"job{self.count}"',
+    "any order": "self.seen[self.count] = True; assert list(self.seen.values())[0]",
     "accelerated": "self.seen[self.count] = True; self.count = list(self.seen)[0]",
     "tier": "self.count = int(self.count * 0.5)",
 }
