@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -234,3 +235,9 @@ def test_the_short_profile_names_the_outermost_parts_even_if_they_are_smaller():
     field = Part("table", {MapValue([entry]): 0 for entry in entries})
     parts = tuple(part.summary(None) for part in field.walk())
     assert [*_largest_fields(parts)] == ["`table` 3 ([*].bit 2)"]
+
+
+@pytest.mark.parametrize("others", [[], [()]], ids=["fixed_length", "or_empty"])
+def test_a_vector_clock_is_not_to_be_sorted(others):
+    clocks = dict.fromkeys([*product(range(3), repeat=3), *others], 0)
+    assert [*suggest_cuts([Part("clock", clocks)], {})] == []

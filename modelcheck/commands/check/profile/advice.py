@@ -116,7 +116,11 @@ def _bag(value: Value) -> Counter[Value]:
 
 
 def _list_orders(parts: Sequence[Part]) -> Iterator[str]:
-    """Find the lists that hold the same members in several orders."""
+    """Find the lists that hold the same members in several orders.
+
+    The positions of a list with a fixed length have a meaning, as in a vector clock, so it is left
+    out. It may also be empty, as the default in a message is.
+    """
     for part in parts:
         # The user cannot change the type of a selection such as `network[Vote]`.
         if part.is_kind or not part.has_only(tuple):
@@ -126,6 +130,8 @@ def _list_orders(parts: Sequence[Part]) -> Iterator[str]:
             fix = "keep it sorted, or use a set"
             if isinstance(part, OrderedDictPart):
                 fix = "use a plain dict, and iterate over its sorted keys"
+            elif len({*map(len, map(members, part.depths))} - {0}) == 1:
+                continue
             yield (
                 f"`{part.path}` has {part.count:,} values, but {unordered:,} without its "
                 f"order: if that does not matter, {fix}"
