@@ -413,7 +413,8 @@ def with_blocked_actions(
 ) -> verdicts.PropertyResult:
     """Add a step's false `assert`, a lasso's neglected actions, and the guards that block a run.
 
-    For a claim without IR, add the attributes that it reads. `numbers` renumbers the steps.
+    For a claim without IR, add the attributes that it reads and the element that fails it.
+    `numbers` renumbers the steps.
     """
     verdict, module = result.verdict, spec.loaded.module
     if not isinstance(verdict, verdicts.Violated):
@@ -433,6 +434,13 @@ def with_blocked_actions(
             read = Deadline.start(EXPLANATION_LIMITS).run_with_limits(find_names)
             verdict = replace(verdict, names_read=read)
             result = replace(result, verdict=verdict)
+    if not module.has_bodies and result.kind.is_invariant:
+        from modelcheck.runner.trace_probes import failing_clauses  # seldom needed
+
+        with suppress(Exception, *STOP_EXCEPTIONS):  # The verdict stands without it.
+            explain = partial(failing_clauses, spec, result.name, verdict)
+            clauses = Deadline.start(EXPLANATION_LIMITS).run_with_limits(explain)
+            return replace(result, verdict=replace(verdict, clauses=clauses))
     steps = [*zip(numbers or count(), verdict.trace.steps, strict=False)]
     if (loop := verdict.loop) is not None:
         from modelcheck.traces.disabled_actions import explain_loop, neglected_actions  # rare

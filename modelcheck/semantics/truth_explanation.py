@@ -16,8 +16,17 @@ from typing import TypeAlias, TypeVar, assert_never, cast
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
-from modelcheck.ir.stmt import For, Function, If, Return, Stmt
-from modelcheck.ir.traversal import children, free_variables, is_expr
+from modelcheck.ir.stmt import Assign, For, Function, If, LocalPlace, Return, Stmt
+from modelcheck.ir.traversal import (
+    Node,
+    children,
+    find_nodes,
+    free_names,
+    free_variables,
+    is_expr,
+    reaches_node,
+    replace_children,
+)
 from modelcheck.ir.types import BOOL, ListType, is_text
 from modelcheck.ir.values import MapValue, Text, Value, canonical_key, format_value
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
@@ -261,7 +270,8 @@ def _explain_quantifier(expr: ex.Quantified, env: Env) -> Explanation:
     iterable = expr.generators[0].iterable
     # In `all(xs)`, the variable and the body are not the user's, and have the span of `xs`.
     is_implicit = bool(iterable.span.line) and expr.body.span == iterable.span
-    if is_implicit and isinstance(iterable, ex.ListComprehension) and iterable.element.type == BOOL:
+    comprehension = ex.ListComprehension | ex.SetComprehension
+    if is_implicit and isinstance(iterable, comprehension) and iterable.element.type == BOOL:
         inlined = replace(expr, body=iterable.element, generators=iterable.generators)
         return _explain_quantifier(inlined, env)
 
@@ -431,12 +441,38 @@ _TraceResult: TypeAlias = tuple[Env, tuple[_BranchTest, ...], "Completion | _Ret
 def _trace_block(body: tuple[Stmt, ...], env: Env) -> _TraceResult:
     """Execute `body`; return the environment, the tests on the path and how it ended."""
     tests: tuple[_BranchTest, ...] = ()
-    for statement in body:
-        env, more, end = _trace_statement(statement, env)
+    while body:
+        env, more, end = _trace_statement(body[0], env)
         tests += more
         if end is not Jump.NONE:
             return env, tests, end
+        body = _with_quantifier_inlined(body[0], body[1:])
     return env, tests, Jump.NONE
+
+
+def _with_quantifier_inlined(first: Stmt, rest: tuple[Stmt, ...]) -> tuple[Stmt, ...]:
+    """After `ok = all(...)`, return `rest` with the definition in place of `ok`.
+
+    The explanation then has a witness. Nothing is replaced if `rest` rebinds one of its variables.
+    """
+    match first:
+        case Assign(LocalPlace(name, type_), value) if type_ == BOOL and reaches_node(
+            ex.Quantified, value
+        ):
+            pass
+        case _:
+            return rest
+    rebound = {node.name for node in find_nodes((LocalPlace, ex.Let), *rest)}
+    rebound.update(*(loop.targets for loop in find_nodes((For, ex.Generator), *rest)))
+    read = free_names(value)
+
+    def inline(node: Node) -> Node:
+        is_read = isinstance(node, ex.Local) and node.name == name
+        return value if is_read else replace_children(node, inline)
+
+    if name in read | rebound or read & rebound:
+        return rest
+    return tuple(replace_children(statement, inline) for statement in rest)
 
 
 def _trace_statement(statement: Stmt, env: Env) -> _TraceResult:

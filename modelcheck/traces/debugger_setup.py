@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, redirect_stderr, redirect_stdout
 from contextvars import Context, copy_context
 from dataclasses import replace
+from functools import partial
 from operator import attrgetter
 from types import FrameType
 
@@ -111,6 +112,13 @@ def prepare_claim(
     return context.prepare(claim.function, binding, steps[-1].state, before)
 
 
+def prepare_state(
+    program: Program, instances: InstanceFactory, state: State, before: State | None = None
+) -> DebugCall:
+    """Prepare a new copy of `state`, for a call whose method the caller replaces."""
+    return _ReplayContext(program, instances, ()).prepare(None, (), state, before)
+
+
 class _ReplayContext:
     """An execution context that repeats a trace's choices; `old(...)` returns `previous`."""
 
@@ -122,7 +130,7 @@ class _ReplayContext:
         self.previous: PyObject = None
 
     def prepare(
-        self, function: Function, binding: Binding, state: State | None, before: State | None
+        self, function: Function | None, binding: Binding, state: State | None, before: State | None
     ) -> DebugCall:
         """Return the call of `function` in this context, on `state`; `old(...)` reads `before`."""
         program, instances = self._program, self._instances
@@ -131,6 +139,9 @@ class _ReplayContext:
             self.previous = self._thawed_instance(before)
         context = copy_context()
         context.run(current_run.set, self)
+        values_now = partial(instances.unchecked_values, instance)
+        if function is None:
+            return DebugCall(instance, object, (), context, values_now)
         # A spec whose fields all have defaults needs no `@init`.
         has_method = state is not None or hasattr(instance, function.name)
         values = [value for _, value in binding]
@@ -142,9 +153,7 @@ class _ReplayContext:
         else:
             arguments = program.runtime.arguments(function.name, instance, values)
         method = attrgetter(function.name if has_method else "__init__")(instance)
-        return DebugCall(
-            instance, method, arguments, context, lambda: instances.unchecked_values(instance)
-        )
+        return DebugCall(instance, method, arguments, context, values_now)
 
     def _thawed_instance(self, state: State) -> PyObject:
         instance = self._instances.instance_over(self._instances.intern_values(state))

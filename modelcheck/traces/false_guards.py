@@ -11,12 +11,15 @@ import inspect
 import linecache
 import re
 import warnings
-from collections.abc import Callable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
-from itertools import islice
+from copy import copy as shallow_copy
+from functools import lru_cache, partial
+from itertools import filterfalse, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, cast
 
 from modelcheck.engines.python.choice_enumeration import ActionContext
 from modelcheck.ir.processes import BUNDLED_COMPONENTS
@@ -25,12 +28,14 @@ from modelcheck.lang.intrinsics import Disabled, require
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
+from modelcheck.runtime.profilers import profiling
+from modelcheck.runtime.searches import Search
 from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import SourceFile, is_generated, origin_of, text_at
 
 if TYPE_CHECKING:
-    from types import CodeType, TracebackType
+    from types import CodeType, FrameType, TracebackType
 
     from modelcheck.runtime.structure import PyObject
     from modelcheck.traces.formatter import ObjectFormatter
@@ -41,6 +46,7 @@ _Parser: TypeAlias = Callable[[str], ast.Module]
 _Scope: TypeAlias = dict[str, "PyObject"]
 
 _MAX_CLAUSES: Final = 6
+_MAX_CLAIM_CLAUSES: Final = 12
 _MAX_CALL_DEPTH: Final = 3
 _PURE_CALL: Final = re.compile(
     r"abs|all|any|bool|count|dict|divmod|endswith|enumerate|frozenset|get|getattr|index|int|items"
@@ -262,7 +268,9 @@ class _ClauseExplainer:
             ):
                 witness = _witness(generator, scope, is_true=is_true)
                 values = ", ".join(f"{key} = {self._show(value)}" for key, value in witness.items())
-                yield Clause(source_text(node, self._path), is_true, f"for {values}")
+                yield Clause(
+                    source_text(node, self._path), is_true, f"for {values}", is_witness=True
+                )
                 yield from self.deciding_clauses(generator.elt, {**scope, **witness})
             case ast.Call():
                 yield Clause(source_text(node, self._path), is_true, self._operands(node, scope))
@@ -352,6 +360,139 @@ class _ClauseExplainer:
             names += found
             sides += [definitions.pop(name) for name in found if name in definitions]
         return tuple(dict.fromkeys(names))
+
+
+def explain_claim_call(
+    method: Callable[..., object],
+    arguments: Sequence[object],
+    show: ObjectFormatter,
+    parse: _Parser,
+) -> tuple[Clause, ...]:
+    """Call a claim; return the clauses that decide it, if they name an element.
+
+    Raises: what the claim raises.
+    """
+    clauses = _ClaimExplainer(show, parse, "").call_clauses(method, partial(method, *arguments))
+    found = tuple(islice(clauses, _MAX_CLAIM_CLAUSES))
+    if not any(clause.is_witness for clause in found):
+        return ()
+    # The source is quoted anyway, so a quantifier needs only its element.
+    return tuple(
+        Clause(clause.values, is_true=False, values="") if clause.is_witness else clause
+        for clause in found
+    )
+
+
+class _ClaimExplainer(_ClauseExplainer):
+    """Also follows calls with several statements, since a claim has no effects.
+
+    It runs the function, and explains the `return` that is reached, with the locals at that point.
+    """
+
+    _locals: Mapping[str, ast.expr] = MappingProxyType({})
+    """The value of each local that the function assigns only once."""
+
+    def deciding_clauses(self, node: ast.expr, scope: _Scope) -> Iterator[Clause]:
+        value = _evaluate(node, scope)
+        match node:
+            case ast.Name(name) if name in self._locals and value is _evaluate(
+                self._locals[name], scope
+            ):
+                return self.deciding_clauses(self._locals[name], scope)
+            case ast.Call(ast.Name("bool"), [operand]):
+                return self.deciding_clauses(operand, scope)
+            case ast.Call(ast.Name("all" | "any"), [ast.ListComp() | ast.SetComp() as members]):
+                node = shallow_copy(node)
+                node.args = [ast.GeneratorExp(members.elt, members.generators)]
+            case ast.Call(
+                ast.Name("all"), [ast.Name() | ast.Attribute() | ast.Call() as truths]
+            ) if not value:
+                element = self._false_element(truths, scope)
+                return iter([Clause("", is_true=False, values=element, is_witness=True)])
+            case _:
+                pass
+        return super().deciding_clauses(node, scope)
+
+    def _false_element(self, truths: ast.expr, scope: _Scope) -> str:
+        """Name the first false item of an iterable by what it is derived from."""
+        match truths:
+            case ast.Call(ast.Name("map"), [test, iterable]):
+                elements = in_order(_evaluate(iterable, scope))
+                element = next(filterfalse(_evaluate(test, scope), elements))
+                return f"for element = {self._show(element)}"
+            case ast.Call(ast.Attribute(mapping, "values"), []):
+                table = _evaluate(mapping, scope)
+                return f"for key = {self._show(next(filterfalse(table.get, in_order(table))))}"
+            case _:
+                values = map(bool, in_order(_evaluate(truths, scope)))
+                return f"for index = {[*values].index(False)}"
+
+    def _helper_clauses(self, call: ast.Call, scope: _Scope) -> Iterator[Clause]:
+        return self.call_clauses(_evaluate(call.func, scope), partial(_evaluate, call, scope))
+
+    def call_clauses(self, callee: PyObject, call: Callable[[], object]) -> Iterator[Clause]:
+        """Yield the clauses that decide `call`, which calls `callee`."""
+        function = inspect.unwrap(getattr(callee, "__func__", callee))
+        if self._depth > _MAX_CALL_DEPTH or not inspect.isfunction(function):
+            return
+        code = function.__code__
+        definition = _index(self._parse(code.co_filename)).functions.get(code.co_firstlineno)
+        if definition is None:
+            return
+        line, scope = _run_to_return(code, call)
+        inner = _ClaimExplainer(self._show, self._parse, code.co_filename, self._depth + 1)
+        inner._locals = _single_assignments(definition)
+        yield from inner._statement_clauses(definition, line, scope)
+
+    def _statement_clauses(self, node: ast.AST, line: int, scope: _Scope) -> Iterator[Clause]:
+        """Yield the clauses of the `return` on `line`, after the loops and the test around it."""
+        for child in ast.iter_child_nodes(node):
+            if not isinstance(child, ast.stmt) or not child.lineno <= line <= (
+                child.end_lineno or 0
+            ):
+                continue
+            match child, node:
+                case ast.Return(ast.Constant()), ast.If(test):
+                    yield from self.deciding_clauses(test, scope)
+                case ast.Return(ast.expr() as result), _:
+                    yield from self.deciding_clauses(result, scope)
+                case ast.For(target, _, body), _ if line <= (body[-1].end_lineno or 0):
+                    name = ast.unparse(target)
+                    value = self._show(_evaluate(ast.parse(name, mode="eval").body, scope))
+                    yield Clause("", is_true=False, values=f"for {name} = {value}", is_witness=True)
+                case _:
+                    pass
+            yield from self._statement_clauses(child, line, scope)
+
+
+def _run_to_return(code: CodeType, call: Callable[[], object]) -> tuple[int, _Scope]:
+    """Make a call; return the line at which its run of `code` returns, and the variables there.
+
+    A loop over a set or dict may go on after a `return` (see `Search`), so the first one counts.
+    """
+    returns: list[tuple[FrameType, int, _Scope]] = []
+
+    def record(frame: FrameType, event: str, _: object) -> None:
+        if frame.f_code is Search.returning.__code__:
+            frame = cast("FrameType", frame.f_back)
+        if event == "return" and frame.f_code is code:
+            returns.append((frame, frame.f_lineno, {**frame.f_globals, **frame.f_locals}))
+
+    with profiling(record):
+        call()
+    outermost = returns[-1][0]
+    return next((line, scope) for frame, line, scope in returns if frame is outermost)
+
+
+def _single_assignments(function: ast.FunctionDef) -> dict[str, ast.expr]:
+    """Return the expression of each local that is bound only by one top-level assignment."""
+    stores = Counter(
+        node.id
+        for node in ast.walk(function)
+        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)
+    )
+    assigned = _definitions(ast.Module(function.body, []))
+    return {name: value for name, value in assigned if stores[name] == 1}
 
 
 def _has_no_text(node: ast.expr) -> bool:

@@ -39,7 +39,7 @@ from modelcheck.report.traces.state_diff import ABSENT, diff_states
 from modelcheck.semantics import state_measures, truth_explanation
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
-from modelcheck.semantics.results.state_analysis import FalseGuard
+from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
 from modelcheck.semantics.results.verdict import PropertyResult, RefinementViolation, Violated
 from modelcheck.semantics.trace import Binding, State, Trace, format_binding
 from modelcheck.source.frozen import frozen
@@ -218,7 +218,10 @@ def _explain_from_source(
 ) -> list[Line]:
     """Quote a claim that has no IR, and show what it reads. An assumption has no `violated`."""
     values: list[Line] = []
+    quoted = _quoted_source(claim.function, sources, lead)
     if violated is not None:
+        if violated.clauses:
+            quoted += [Line(0, "decided by:"), *_clause_lines(violated.clauses)]
         keys = {
             name: mentioned_keys(name, claim.function, sources, violated.binding)
             for name in mentioned_fields(claim.function, module, sources)
@@ -226,7 +229,6 @@ def _explain_from_source(
         for owner, state in (("old(self)", old), ("self", violated.trace.steps[-1].state)):
             texts = PathSelector(module, state, violated.names_read).select(keys) if state else {}
             values += [Line(2, owner + path.removeprefix("self"), texts[path]) for path in texts]
-    quoted = _quoted_source(claim.function, sources, lead)
     return [*quoted, Line(0, "where:"), *values] if values else quoted
 
 
@@ -240,13 +242,15 @@ def _quoted_source(function: Function, sources: Mapping[str, SourceFile], lead: 
     return [Line(0, lead), *quoted]
 
 
+def _clause_lines(clauses: tuple[Clause, ...]) -> list[Line]:
+    return [Line(2, truncate(x.text) + " is true" * x.is_true, x.values) for x in clauses]
+
+
 def assertion_lines(assertion: FalseGuard | None) -> list[Line]:
     """Return the condition of a failed `assert`, and the values of the clauses that decide it."""
     if assertion is None:
         return []
-    clauses = [
-        Line(2, truncate(x.text) + " is true" * x.is_true, x.values) for x in assertion.clauses
-    ]
+    clauses = _clause_lines(assertion.clauses)
     if clauses and clauses[0].text == assertion.text:
         return clauses
     return [Line(2, assertion.text), *(replace(line, indent=4) for line in clauses)]

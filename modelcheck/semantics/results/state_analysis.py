@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import field
 from enum import Enum
 from typing import TYPE_CHECKING
 
@@ -24,6 +25,8 @@ class Clause:
     is_true: bool
     values: str
     limits: tuple[str, ...] = ()
+    is_witness: bool = field(default=False, compare=False)
+    """Whether it is a quantifier or a loop, and `values` names the element that decides it."""
 
 
 @frozen(slots=True)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.profile import Profile
     from modelcheck.semantics.results.proof import Certificate, ClaimProof, InferredLemma
     from modelcheck.semantics.results.slowdown import Slowdown
-    from modelcheck.semantics.results.state_analysis import DisabledAction, FalseGuard
+    from modelcheck.semantics.results.state_analysis import Clause, DisabledAction, FalseGuard
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.state_measures import ConstraintSuggestion
     from modelcheck.semantics.trace import Binding, GuaranteeViolation, State, Trace
@@ -266,6 +266,8 @@ class Violated:
     """The condition of the `assert` that fails in the last step."""
     names_read: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
     """For a claim without IR, the attributes that it may read in the last state, if known."""
+    clauses: tuple[Clause, ...] = field(default=(), compare=False, repr=False)
+    """For a claim without IR that one element makes false, the clauses that lead to it."""
     hunt_seed: int | None = None
     """The seed of the hunt that found the trace, which then need not be a shortest one."""
 
