@@ -318,7 +318,8 @@ show_option: Final = click.option(
     multiple=True,
     metavar="FIELD,...",
     callback=_join_parts,
-    help="Show only these fields, or parts such as `nodes[Node1].role`, in text traces and graphs.",
+    help="Show only these fields, parts such as `nodes[Node1].role`, or Python expressions such as "
+    "`len(self.network)`, in text traces and graphs.",
 )
 color_option: Final = click.option(
     "--color",

@@ -175,11 +175,14 @@ def validate_constraint_names(spec: PreparedSpec, names: tuple[str, ...]) -> Non
 
 
 def validate_show(spec: PreparedSpec, show: str | None) -> None:
-    """Check that `show` names parts of the state.  Raises: `ConfigError` (MC921)."""
+    """Check that `show` has parts of the state and expressions.  Raises: `ConfigError` (MC921)."""
     if show is not None:
         from modelcheck.compiler.libraries import names_all_attributes  # seldom needed
-        from modelcheck.report.traces.projection import check_names, parse_projection
+        from modelcheck.report.traces.projection import check_names, parse_projection, split_show
+        from modelcheck.runner.shown_expressions import check_expression
 
+        for text in split_show(show).expressions:
+            check_expression(spec, text)
         if names_all_attributes(spec.loaded.file):
             check_names(spec.loaded.module.fields, spec.loaded.sources, show)
         else:
@@ -287,6 +290,10 @@ class SpecRun:
         result = replace(result, note=note or _unused_ghost_warning(spec.spec, module, result))
         if result.cutoff is verdicts.Reason.MEMORY and self.context.limits.memory_bytes:
             result = _with_compiler_memory_note(result)
+        if self.context.show is not None:
+            from modelcheck.runner.shown_expressions import ShownExpressions  # seldom needed
+
+            result = ShownExpressions(spec, self.context.show).in_result(result)
         if with_all_lemmas is None:
             return self._outcome(result)
         omitted = {claim.name for claim in self.with_all_lemmas.loaded.module.claims}

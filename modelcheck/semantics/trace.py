@@ -23,7 +23,8 @@ class Step:
     `action` is `None` for an initial state.  If the step did not complete, `state` is `None` and
     `error` says why.  An out-of-bounds state is kept along with its `error`.  `events` has the
     calls on the spec's histories, or `None` if they were not recorded.  `raised` has the
-    exceptions other than `error`, if they were recorded.
+    exceptions other than `error`, if they were recorded.  `shown` has the text and the value in
+    `state` of each expression of `--show`.
     """
 
     action: str | None
@@ -33,6 +34,7 @@ class Step:
     error: str | None = None
     events: tuple[Event, ...] | None = field(default=None, compare=False, repr=False)
     raised: tuple[Raised, ...] = field(default=(), compare=False, repr=False)
+    shown: Binding = field(default=(), compare=False, repr=False)
 
 
 @frozen(slots=True)

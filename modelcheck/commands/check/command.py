@@ -238,7 +238,7 @@ def _search_with_graph(
     with current_latch().shield(is_on=False):
         graph = state_graph.build_state_graph(spec, show, half, engine, context.on_progress)
     result = _search(request, context, spec, options)
-    return result, state_graph.mark_liveness_violations(graph, spec.loaded.module, show, result)
+    return result, state_graph.mark_liveness_violations(graph, spec, show, result)
 
 
 def _search(

@@ -219,7 +219,7 @@ class GraphBuilder:
             for (source, target), facts in self._edges.items()
         )
         return analyses.StateGraph(
-            tuple(column.text for column in self.projection.columns),
+            (*(column.text for column in self.projection.columns), *self.projection.expressions),
             tuple(nodes),
             tuple(sorted(edges, key=lambda edge: (edge.source, edge.target))),
             not self.projection.is_whole,

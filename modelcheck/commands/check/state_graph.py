@@ -6,7 +6,8 @@ marked.
 
 In a projection, an arrow lists the actions that lead from some state of one node to some state of
 the other, whichever process takes them. Steps that change none of the values are left out, unless
-they are marked. A projection of more than 1,000 states is searched by `graph_scan.py`.
+they are marked. A projection of more than 1,000 states is searched by `graph_scan.py`, unless
+it has an expression.
 
 The limits of the check also apply to the graph, which then says that it is incomplete. It gets half
 of `--time`.
@@ -33,6 +34,7 @@ from modelcheck.ir.values import canonical_key
 from modelcheck.report.traces import projection as projections
 from modelcheck.report.traces.projection import InvalidShow
 from modelcheck.runner.engine_selection import native_unavailable_reason
+from modelcheck.runner.shown_expressions import state_evaluator
 from modelcheck.semantics.results.analyses import MAX_NODES, GraphMark, StateGraph
 from modelcheck.semantics.results.verdict import Reason, Result, Violated
 from modelcheck.semantics.shifts import shift_state, state_base
@@ -75,11 +77,14 @@ def build_state_graph(
     Raises: `ConfigError` if it is too large (MC920) or `show` is invalid (MC921).
     """
     program, module = spec.program, spec.loaded.module
-    projection = projections.parse_projection(module.fields, show)
+    projection = _projection(spec, show)
     if monotonic_sorts(module):
         program = NormalisedProgram(program).program
     can_compile = not (
-        projection.is_whole or spec.loaded.reasons or engine_options.engine is Engine.PYTHON
+        projection.is_whole
+        or projection.expressions
+        or spec.loaded.reasons
+        or engine_options.engine is Engine.PYTHON
     )
     if can_compile:
         program = replace(program, module=spec_to_compile(program.module, options.properties))
@@ -99,6 +104,13 @@ def build_state_graph(
                 advice = "write keys as the reports print them, or show the whole field"
                 raise ConfigError(InvalidShow(text, "no reachable state has this entry", advice))
     return graph
+
+
+def _projection(spec: PreparedSpec, show: str | None) -> projections.Projection:
+    projection = projections.parse_projection(spec.loaded.module.fields, show)
+    if not projection.expressions:
+        return projection
+    return replace(projection, evaluate=state_evaluator(spec, projection.expressions))
 
 
 def _search(
@@ -143,10 +155,10 @@ def _small_part(field: Field) -> tuple[tuple[bool, ...], str]:
 
 
 def mark_liveness_violations(
-    graph: StateGraph, module: Module, show: str | None, result: Result
+    graph: StateGraph, spec: PreparedSpec, show: str | None, result: Result
 ) -> StateGraph:
     """Mark the cycle of each lasso, or the last state of a counterexample without such edges."""
-    projection = projections.parse_projection(module.fields, show)
+    module, projection = spec.loaded.module, _projection(spec, show)
     ids = {canonical_key(node.values): index for index, node in enumerate(graph.nodes)}
     nodes, edges = list(graph.nodes), {(edge.source, edge.target): edge for edge in graph.edges}
     for claim in result.properties:

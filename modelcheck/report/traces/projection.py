@@ -14,6 +14,9 @@ Keys are compared as text with the values that reports print, so users can copy 
 and nothing is evaluated. A path is checked before the search as far as the types allow. Reading it
 from a state must never raise, since a key may exist in only some states.
 
+Any other item is a Python expression. `split_show` sets those apart, and
+`runner/shown_expressions.py` evaluates them.
+
 A key that the types cannot rule out is shown as `(absent)` until it exists. So is an attribute that
 a library or `setattr` might create.
 
@@ -22,11 +25,14 @@ Tests: `tests/cli/reports/test_trace_focus.py`, and `tests/cli/reports/test_stat
 
 from __future__ import annotations
 
+import ast
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from contextvars import Context
 from functools import cached_property
-from typing import Final, NoReturn
+from itertools import accumulate
+from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.ir import types as ty
 from modelcheck.ir import values as val
@@ -41,12 +47,45 @@ from modelcheck.source.span import SourceFile
 
 _KEY: Final = r'(?:"(?:[^"\\]|\\.)*"|[^\]])++'
 """The text between brackets.  It may contain `]` only within a double-quoted string."""
-_PART: Final = re.compile(rf"(?:[^,\[]|\[(?:{_KEY})?\]?)+")
-"""An item of `--show`, up to a comma outside brackets.  It may be malformed."""
 _PATH: Final = re.compile(rf"\w+(?:\.\w+|\[{_KEY}\])*")
-"""A well-formed item."""
+"""A well-formed part."""
+_COMPUTED_KEY: Final = r"""self\.[^,]*\[[^\]"'<]*\bself\."""
+"""The start of an expression that looks like a part, such as `self.log[self.last]`."""
+_PART: Final = re.compile(rf"(?!{_COMPUTED_KEY}){_PATH.pattern}(?=\s*(?:,|$))")
+"""A whole item that is a part."""
+_SEPARATORS: Final = re.compile(r"[\s,]*")
 _ACCESSOR: Final = re.compile(rf"\.(\w+)|\[({_KEY})\]")
 """One `.attribute` (group 1) or `[key]` (group 2)."""
+
+
+class ShowItems(NamedTuple):
+    """The items of `--show`, by kind."""
+
+    parts: list[str]
+    expressions: list[str]
+
+
+def split_show(show: str) -> ShowItems:
+    """Split `show` at its commas.  An expression ends at the first one before which it is valid.
+
+    If there is no such comma, the expression is the rest of the text.
+    """
+    items = ShowItems([], [])
+    while show := _SEPARATORS.sub("", show, count=1):
+        if part := _PART.match(show):
+            items.parts.append(text := part[0])
+        else:
+            prefixes = accumulate(show.split(","), "{},{}".format)
+            text = next(filter(_is_expression, prefixes), show)
+            items.expressions.append(text.strip())
+        show = show.removeprefix(text)
+    return items
+
+
+def _is_expression(text: str) -> bool:
+    with suppress(SyntaxError, ValueError):
+        return bool(ast.parse(text, mode="eval"))
+    return False
 
 
 @frozen(slots=True)
@@ -86,13 +125,17 @@ class Projection:
     is_whole: bool = False
     fields: tuple[Field, ...] = ()
     """All fields of the spec, which are needed only to follow references along a path."""
+    expressions: tuple[str, ...] = ()
+    evaluate: Callable[[State], tuple[Value, ...]] = lambda _: ()
+    """Returns the values of the `expressions`, which `project` puts after those of the columns."""
 
     def project(self, state: State) -> tuple[Value, ...]:
         """Return the value of each column."""
         if self.is_whole:  # Every shared object is shown at its own place.
             return state
         follow = _References(self.fields, state).follow
-        return tuple(column.select(state[column.field], follow) for column in self.columns)
+        values = (column.select(state[column.field], follow) for column in self.columns)
+        return *values, *self.evaluate(state)
 
     def places(self, fields: Sequence[Field], state: State) -> dict[str, Value]:
         """Return the places of all columns, with their values."""
@@ -116,14 +159,18 @@ def parse_projection(fields: Sequence[Field], show: str | None) -> Projection:
     """Return the projection onto the comma-separated parts in `show`, or onto all fields.
 
     The name of a component stands for all its fields.
-    Raises: `ConfigError` (MC921) if a part is malformed, or its types rule it out.
+    Raises: `ConfigError` (MC921) if there is no item, or the types rule a part out.
     """
     if show is None:
         return Projection(tuple(_whole_fields(fields)), is_whole=True)
-    # If there is no item at all, `_parse_part` rejects the whole text.
-    parts = [part.strip() for part in _PART.findall(show) if part.strip()] or [show]
+    parts, expressions = split_show(show)
+    if not (parts or expressions):
+        advice = "name fields or their entries, as in `--show 'leader,role[Node1]'`"
+        raise ConfigError(InvalidShow(show, "it is not a field with keys and attributes", advice))
     columns = (column for part in parts for column in _parse_part(fields, part))
-    return Projection(tuple(dict.fromkeys(columns)), fields=tuple(fields))
+    return Projection(
+        tuple(dict.fromkeys(columns)), fields=tuple(fields), expressions=tuple(expressions)
+    )
 
 
 def check_names(fields: Sequence[Field], sources: Mapping[str, SourceFile], show: str) -> None:
@@ -196,9 +243,6 @@ def _places(
 def _parse_part(fields: Sequence[Field], text: str) -> list[Column]:
     """Return the column for one item of `--show`, or all columns of the component that it names."""
     text = text.removeprefix("self.")
-    if not _PATH.fullmatch(text):
-        advice = "name fields or their entries, as in `--show 'leader,role[Node1]'`"
-        raise ConfigError(InvalidShow(text, "it is not a field with keys and attributes", advice))
     for index, declared in enumerate(fields):
         rest = text.removeprefix(declared.name)
         starts_with_field = rest != text and rest[:1] in {"", ".", "["}
@@ -289,7 +333,7 @@ def _spellings(key: Value) -> Iterator[str]:
 
 
 class InvalidShow(Diagnostic):
-    """An item of `--show` names no part of the state."""
+    """An item of `--show` names no part of the state, or is not a valid expression."""
 
     code = "MC921"
     message_template = "cannot show `{text}`: {why}"
