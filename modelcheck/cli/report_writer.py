@@ -13,7 +13,7 @@ Pipes and devices receive only the final report. `-o -` and `-o /dev/stdout` mea
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -124,6 +124,12 @@ class ReportWriter:
         if self.path is not None:
             options = self.render_options.for_file()
             self._file_parts.append(self.renderers.render(result, self.file_format, options))
+
+    def report(self, render: Callable[[str, RenderOptions], str]) -> None:
+        """Print and save a result that `render` returns for a given format."""
+        if self.path is not None:
+            self._file_parts.append(render(self.file_format, self.render_options.for_file()))
+        self.write_stdout(render(self.stdout_format, self.render_options))
 
     def report_no_verdict(self, no_verdict: NoVerdict) -> None:
         """Report a missing verdict, both on stdout and in the file."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import TypeAlias
 
@@ -324,6 +325,17 @@ def final_hits(model: Model, trace: Trace) -> list[Hit]:
     if last.state is None or last.error is not None:
         return [Hit("evaluation", ClaimKind.EVALUATION, (), last.error)]
     return _hits_at_end(model, _require_accepted(replay_transitions(model, trace), "a claim"), None)
+
+
+def hits_along(model: Model, trace: Trace) -> Iterator[tuple[Trace, Hit]]:
+    """Yield the hits of all claims and covers in order, each with the prefix that ends in it.
+
+    Raises: `InternalError` if the model rejects a step.
+    """
+    path = _require_accepted(replay_transitions(model, trace), "a claim")
+    for length in range(1, len(path) + 1):
+        for hit in _hits_at_end(model, path[:length], None):
+            yield Trace(trace.steps[:length]), hit
 
 
 def _hits_at_end(

@@ -47,6 +47,7 @@ _REASON_TEXTS: Final = {
     Reason.CONSTRAINT: "states outside the constraint were not explored",
     Reason.SIMULATION: "simulation is not exhaustive",
     Reason.HUNT: "no violation found, but a hunt is not exhaustive",
+    Reason.REPLAY: "a replay tests only one trace",
     Reason.NOT_HUNTED: "not tested by a hunt",
     Reason.MERGED: "no violation found, but merged paths may hide one",
     Reason.NOT_BY_PATHS: "not checked, as the states hold suspended code",
@@ -174,6 +175,8 @@ def trace_length_text(outcome: Outcome, trace: Trace) -> str:
     if not trace.depth:
         return "an initial state"
     steps = steps_text(trace.depth)
+    if outcome.result.method is Method.REPLAY:
+        return f"{steps} (replayed trace)"
     if note := hunted_text(outcome, trace):
         return f"{steps}{note}"
     if outcome.result.has_path_states:  # A wrong merge may hide a shorter one.
@@ -311,7 +314,12 @@ def cut_off_text(outcome: Outcome) -> str | None:
 
 def _is_reproducible(outcome: Outcome) -> bool:
     """Return whether an exhaustive search would find the same trace."""
-    return outcome.result.method not in {Method.SIMULATION, Method.HUNT, Method.BOUNDED}
+    return outcome.result.method not in {
+        Method.SIMULATION,
+        Method.HUNT,
+        Method.BOUNDED,
+        Method.REPLAY,
+    }
 
 
 def model_arguments(outcome: Outcome) -> str:

@@ -41,7 +41,7 @@ inconclusive and the exit code is 20.  `mc check --hunt` finds more bugs.
     "--traces",
     type=click.IntRange(min=0),
     metavar="N",
-    help="Include the first N traces in a text or JSON report.  "
+    help="Include the first N traces in the report; in ITF, one per line.  "
     "[default: 1 with --full or --runs 1, otherwise 0]",
 )
 @options.properties_option(help=None)

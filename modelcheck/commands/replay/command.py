@@ -173,7 +173,8 @@ def _path_options() -> CompileOptions:
     return CompileOptions(path_cause=cause, copied_fields=None)
 
 
-def _model(spec: PreparedSpec) -> Model:
+def replay_model(spec: PreparedSpec) -> Model:
+    """Return the model on which the traces of `spec` are replayed."""
     return spec_loading.path_model(spec) if spec.has_path_states else spec_model(spec.program)
 
 
@@ -205,7 +206,7 @@ def _for_replay(spec: PreparedSpec, trace: Trace) -> PreparedSpec:
         return spec
 
     def accepted_steps(candidate: PreparedSpec) -> int:
-        result = replay_on_model(_model(candidate), trace)
+        result = replay_on_model(replay_model(candidate), trace)
         return result.step if isinstance(result, RejectedStep) else len(trace.steps)
 
     best, most = spec_loading.with_restarts(spec, accepted_steps)
@@ -340,7 +341,7 @@ def replay_trace(loaded: LoadedTrace) -> AcceptedTrace | RejectedStep:
 
     The last step of a lasso must return to the start of its cycle, or to a shift of it.
     """
-    result = replay_on_model(_model(loaded.spec), loaded.trace)
+    result = replay_on_model(replay_model(loaded.spec), loaded.trace)
     if isinstance(result, RejectedStep) or loaded.loop is None:
         return result
     *_, last = result.trace.steps
@@ -372,7 +373,7 @@ def with_replayed_prefix(loaded: LoadedTrace, refused: RejectedStep) -> Trace:
     steps = loaded.trace.steps
     if not refused.step:
         return loaded.trace
-    prefix = replay_on_model(_model(loaded.spec), Trace(steps[: refused.step]))
+    prefix = replay_on_model(replay_model(loaded.spec), Trace(steps[: refused.step]))
     if isinstance(prefix, RejectedStep):
         return loaded.trace
     return Trace((*prefix.trace.steps, *steps[refused.step :]))

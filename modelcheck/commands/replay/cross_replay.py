@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.values import Value
     from modelcheck.loader.syntax.parameters import ParameterValue
     from modelcheck.runner.spec_loading import PreparedSpec
+    from modelcheck.semantics.results.verdict import Violated
 
 
 class ClaimStatus(Enum):
@@ -71,6 +72,8 @@ class CrossReplay:
     notes: tuple[str, ...]
     explanation: str | None = None
     """If the claim is a guarantee that is still violated, why."""
+    binding: Binding = ()
+    loop: int | None = None
 
 
 def cross_replay(
@@ -97,7 +100,18 @@ def cross_replay(
     if status is ClaimStatus.VIOLATED and saved.name in module.promises():
         explanation = explain_trace(spec, saved.name, binding(), result.trace)
     notes = tuple(_parameter_notes(parameters))
-    return CrossReplay(spec, saved.spec, saved.name, steps, result, status, notes, explanation)
+    return CrossReplay(
+        spec,
+        saved.spec,
+        saved.name,
+        steps,
+        result,
+        status,
+        notes,
+        explanation,
+        binding(),
+        saved.loop,
+    )
 
 
 def _parameter_notes(parameters: tuple[ParameterValue, ...]) -> Iterator[str]:
@@ -117,6 +131,18 @@ def claim_status(
     get_binding: Callable[[], Binding],
 ) -> ClaimStatus:
     """Evaluate a claim or cover on a replayed trace; only a temporal claim needs the binding."""
+    found = evaluate_claim(spec, name, trace, loop, get_binding)
+    return found if isinstance(found, ClaimStatus) else ClaimStatus.VIOLATED
+
+
+def evaluate_claim(
+    spec: PreparedSpec,
+    name: str,
+    trace: Trace,
+    loop: int | None,
+    get_binding: Callable[[], Binding],
+) -> ClaimStatus | Violated:
+    """Like `claim_status`, but for a lasso return the violation, with its fairness witnesses."""
     module = spec.loaded.module
     is_stuck = module.has_stuck_check({name})
     if not (name in module.evaluated_claims() or name in IMPLICIT_CLAIMS or is_stuck):
@@ -152,10 +178,11 @@ def claim_status(
             return ClaimStatus.HOLDS
         evaluator = LassoEvaluator(system, claim, binding)
         if loop is None:
-            found = evaluator.bad_prefix_length(states)
-        else:  # The last state repeats the start of the loop, unless the lasso stutters there.
-            found = evaluator.violation(states if loop == len(states) - 1 else states[:-1], loop)
-        return ClaimStatus.HOLDS if found is None else ClaimStatus.VIOLATED
+            length = evaluator.bad_prefix_length(states)
+            return ClaimStatus.HOLDS if length is None else ClaimStatus.VIOLATED
+        # The last state repeats the start of the loop, unless the lasso stutters there.
+        found = evaluator.violation(states if loop == len(states) - 1 else states[:-1], loop)
+        return found or ClaimStatus.HOLDS
 
 
 def _recovery_status(system: TransitionSystem, oracle: RecoveryOracle, trace: Trace) -> ClaimStatus:

@@ -13,8 +13,9 @@ variant is an enum member, the name of a record class, `Some` or `None`.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from modelcheck.commands.replay.action_inference import NoMatchingStep, Undecided, infer_actions
@@ -44,6 +45,16 @@ class ExternalReplay:
     result: AcceptedTrace | NoMatchingStep | Undecided
     omitted: tuple[str, ...]
     """The fields that are missing from some state of the trace."""
+
+
+def first_simulated_trace(text: str) -> str | None:
+    """Return the first line of what `mc simulate --traces N --report itf` writes; else `None`."""
+    lines = text.strip().split("\n")
+    with suppress(ValueError, LookupError, TypeError, RecursionError):
+        first, last = (json.loads(line)["#meta"] for line in (lines[0], lines[1:][-1]))
+        if first["source"] == last["source"] and last["status"] == "inconclusive":
+            return lines[0]
+    return None
 
 
 def replay_external_trace(

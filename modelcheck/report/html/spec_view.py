@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from itertools import chain
 from typing import assert_never
 
@@ -45,6 +46,7 @@ from modelcheck.report.text.prove import (
     model_scope_text,
     required_assumption_text,
 )
+from modelcheck.report.trace_formats.trace_selection import SelectedTrace, select_walks
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import StuckInstance
@@ -95,7 +97,11 @@ def build_spec_view(outcome: Outcome, text: str) -> SpecView:
         reason=outcome.reason or "",
         model=model_scope_text(outcome),
         verdicts=(*_verdict_views(outcome), *_vacuity_views(outcome), *_lemma_views(outcome)),
-        findings=(*(violations or reached), *_vacuity_trace_views(outcome)),
+        findings=(
+            *(violations or reached),
+            *_vacuity_trace_views(outcome),
+            *map(partial(_walk_view, outcome), select_walks(outcome)),
+        ),
         figures=statistics.text(),
         text=text,
         is_proof=result.method.is_proof,
@@ -318,6 +324,18 @@ def _cover_view(outcome: Outcome, cover: verdicts.CoverResult, trace: Trace) -> 
         notes=(f"with {binding_text}",) if binding_text else (),
         debug_command=tuple(phrases.debug_command_lines(outcome, cover.name, trace.depth)),
         trace=_witness_view(outcome, cover.name, cover.binding, trace),
+    )
+
+
+def _walk_view(outcome: Outcome, walk: SelectedTrace) -> TraceResultView:
+    return TraceResultView(
+        is_violation=False,
+        name=f"the end of {walk.name}",
+        sentence=walk.sentence,
+        place=outcome.spec,
+        length=phrases.trace_length_text(outcome, walk.trace),
+        model=phrases.model_text(outcome),
+        trace=_witness_view(outcome, walk.name, (), walk.trace),
     )
 
 

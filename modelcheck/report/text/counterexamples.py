@@ -124,7 +124,8 @@ def walk_sections(outcome: Outcome, options: RenderOptions) -> Iterator[str]:
     total = sum(count for _, count in outcome.result.lengths)
     for number, trace in enumerate(outcome.result.walks, start=1):
         head = LabeledRows(options)
-        head.add("run", f"{number} of {total:,}: {phrases.steps_text(trace.depth)} (random trace)")
+        drawn = f"{number} of {total:,}: {phrases.steps_text(trace.depth)} (random trace)"
+        head.add("run", drawn if total else phrases.trace_length_text(outcome, trace))
         yield head.text()
         yield step_table(outcome.module, trace, options, unrelated=range(trace.depth))
 

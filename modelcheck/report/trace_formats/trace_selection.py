@@ -11,6 +11,8 @@ from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from modelcheck.report.results.outcome import Outcome
 
 
@@ -29,10 +31,14 @@ class SelectedTrace:
     binding: Binding
     is_violation: bool
     loop: int | None = None
+    is_witness: bool = True
+    """Whether it violates or reaches anything; if not, `name` only labels the trace."""
 
     @property
     def status(self) -> str:
         """The verdict word for the claim or cover."""
+        if not self.is_witness:
+            return "inconclusive"
         return "violated" if self.is_violation else "reached"
 
     @property
@@ -43,7 +49,7 @@ class SelectedTrace:
 
 
 def select_trace(outcome: Outcome) -> SelectedTrace | None:
-    """Return the first counterexample, or else the trace to the first reached cover."""
+    """Return the first counterexample, else the trace to a reached cover, else the first walk."""
     result = outcome.result
     for claim, verdict in result.violations:
         explanation = verdict.explanation
@@ -71,7 +77,23 @@ def select_trace(outcome: Outcome) -> SelectedTrace | None:
                 binding=cover.binding,
                 is_violation=False,
             )
-    return None
+    return next(select_walks(outcome), None)
+
+
+def select_walks(outcome: Outcome) -> Iterator[SelectedTrace]:
+    """Yield the traces that a simulation or a replay has kept for no claim or cover."""
+    for number, walk in enumerate(outcome.result.walks, start=1):
+        sentence = f"trace {number} of a {outcome.result.method.value}"
+        yield SelectedTrace(
+            outcome.spec,
+            outcome.module,
+            walk,
+            f"trace {number}",
+            sentence,
+            (),
+            is_violation=False,
+            is_witness=False,
+        )
 
 
 def step_text(module: Module, number: int, step: Step) -> str:

@@ -8,19 +8,24 @@ from modelcheck.report.no_verdict import NoVerdict, no_verdict_object, no_verdic
 from modelcheck.report.trace_formats.dot import dot_placeholder, render_dot, render_state_graph
 from modelcheck.report.trace_formats.itf import itf_placeholder, render_itf
 from modelcheck.report.trace_formats.mermaid import mermaid_placeholder, render_mermaid
-from modelcheck.report.trace_formats.trace_selection import select_trace
+from modelcheck.report.trace_formats.trace_selection import select_trace, select_walks
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.report.results.outcome import Outcome
+    from modelcheck.report.terminal import RenderOptions
     from modelcheck.source.span import SourceFile
 
 
-def outcome_itf(outcome: Outcome) -> str:
+def outcome_itf(outcome: Outcome, options: RenderOptions) -> str:
+    """Return the selected trace; or several walks, one per line, after any counterexample."""
     if selected := select_trace(outcome):
-        return render_itf(selected)
+        walks = [*select_walks(outcome)]
+        traces = [selected, *walks] if selected.is_violation or options.selected else walks
+        lines = map(render_itf, traces if len(walks) > 1 else [selected])
+        return "\n".join(dict.fromkeys(lines))  # The selected trace may be the first walk.
     status = outcome.verdict.value
     return itf_placeholder({"source": outcome.spec, "status": status, "reason": outcome.reason})
 

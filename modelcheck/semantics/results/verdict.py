@@ -40,6 +40,8 @@ class Method(Enum):
     SIMULATION = "simulation"
     HUNT = "hunt"
     """A portfolio of randomised searches, which can only find violations."""
+    REPLAY = "replay"
+    """The replay of one saved trace, which can only confirm a violation."""
     BOUNDED = "bounded"
     """Bounded model checking, up to a length that no trace exceeds."""
     INDUCTION = "k-inductive"
@@ -68,6 +70,7 @@ class Reason(Enum):
     CONSTRAINT = "constraint"
     SIMULATION = "simulation"
     HUNT = "hunt"
+    REPLAY = "replay"
     NOT_HUNTED = "not-hunted"
     """The claim is of a kind that a hunt does not test."""
     MERGED = "merged-paths"
@@ -531,7 +534,7 @@ class Result:
     lengths: tuple[tuple[int, int], ...] = ()
     """Simulation: a histogram of trace lengths, as `(length, count)` pairs."""
     walks: tuple[Trace, ...] = ()
-    """Simulation: the first random traces, as many as were requested."""
+    """Simulation: the first random traces, as requested.  Replay: a trace that shows nothing."""
     seed: int | None = None
     """A hunt: its seed."""
     safe_depth: int | None = None
