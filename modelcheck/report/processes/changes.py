@@ -15,6 +15,8 @@ from modelcheck.report.processes.locations import ABSENT, Absent, Location, Sele
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from modelcheck.ir.module import Module
     from modelcheck.semantics.trace import State, Trace
 
@@ -29,10 +31,17 @@ class Element:
     place: Location
     value: Value
 
-    def is_in(self, field_value: Value) -> bool:
-        """Return whether the element is there if its field has `field_value`."""
-        content = self.place.value_in(field_value)
-        return self.value in _elements(content) or self.value in _elements(_as_list(content))
+
+def presence_test(module: Module, state: State) -> Callable[[Element], bool]:
+    """Return a test of whether an element is in its place in `state`, which lists a place once."""
+    fields = dict(zip(module.field_names(), state, strict=False))
+
+    @cache
+    def values_at(place: Location) -> set[Value]:
+        content = place.value_in(fields[place.field])
+        return {*_elements(content), *_elements(_as_list(content))}
+
+    return lambda element: element.value in values_at(element.place)
 
 
 @dataclass(slots=True)

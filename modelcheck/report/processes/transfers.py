@@ -10,12 +10,14 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
 from enum import IntEnum
 from functools import cache, partial
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.expr import ListLiteral, SetLiteral
 from modelcheck.ir.stmt import Assign, FieldPlace, For, KeyPlace
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.values import Record, Value, is_tuple
+from modelcheck.report.processes.changes import presence_test
 from modelcheck.report.processes.envelopes import (
     is_identifier,
     message_fields,
@@ -24,7 +26,7 @@ from modelcheck.report.processes.envelopes import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Hashable, Sequence
 
     from modelcheck.ir.module import Module
     from modelcheck.report.processes.changes import Changes, Element
@@ -100,16 +102,40 @@ def trace_transfers(
     tracker = _Tracker(module, trace, changes, facts)
     for number in range(1, len(trace.steps)):
         tracker.follow(number)
-    last = dict(zip(module.field_names(), trace.states[-1], strict=True)) if trace.states else {}
+    is_left = presence_test(module, trace.states[-1] if trace.states else ())
     read = {(x.element, x.sent) for x in tracker.ended if x.stays}
     remaining = [
         Transfer(element, sent)
         for element, senders in tracker.pending.items()
         for sent in senders
         # It may have gone with its container, as when a connection is replaced.
-        if (element, sent) not in read and element.is_in(last[element.place.field])
+        if (element, sent) not in read and is_left(element)
     ]
     return [*tracker.ended, *remaining]
+
+
+class _Removed:
+    """The elements that a step removes, indexed to find the one of which another is a copy."""
+
+    def __init__(self, elements: Sequence[Element]) -> None:
+        self.counts = Counter(elements)
+        """The copies of each element that are not yet accounted for."""
+        self._positions = {element: index for index, element in enumerate(self.counts)}
+        self._by_key: defaultdict[Hashable, list[Element]] = defaultdict(list)
+        for element in reversed(self.counts):
+            for key in _copy_keys(element, is_copy=False):
+                self._by_key[key].append(element)
+
+    def original_of(self, copy: Element) -> Element | None:
+        """Return the first remaining element that is the same message as `copy`."""
+        originals: list[Element] = []
+        for key in _copy_keys(copy, is_copy=True):
+            stack = self._by_key[key]
+            while stack and not self.counts[stack[-1]]:
+                stack.pop()
+            matches = (old for old in reversed(stack) if _is_same_message(old, copy))
+            originals += islice(filter(self.counts.get, matches), 1)
+        return min(originals, key=self._positions.__getitem__, default=None)
 
 
 class _Tracker:
@@ -140,23 +166,23 @@ class _Tracker:
 
     def follow(self, number: int) -> None:
         step, changes = self._steps[number], self._changes[number]
-        added, removed = [*changes.added], [*changes.removed]
-        before = dict(
-            zip(self._module.field_names(), self._steps[number - 1].state or (), strict=False)
-        )
+        added, removed = changes.added, _Removed(changes.removed)
+        was_present = presence_test(self._module, self._steps[number - 1].state or ())
+        may_copy = changes.incremented.issuperset(changes.written)
         origins = [number] * len(added)
         for index, element in enumerate(added):
-            if self.pending.get(element) and not element.is_in(before[element.place.field]):
+            if self.pending.get(element) and not was_present(element):
                 self.pending[element].clear()  # It was overwritten in its slot.
-            source = self._source_of_copy(element, removed, step, changes)
+            source = self._source_of_copy(element, removed, step) if may_copy else None
             if source is not None:
-                origins[index] = self._remove(source, removed) if source in removed else 0
+                origins[index] = self._remove(source, removed) if removed.counts[source] else 0
         is_interruption = self._is_interruption(step, changes)
-        taken: list[Element] = [] if is_interruption else self._taken(number, removed)
-        for element in [*removed]:
+        rest = [*removed.counts.elements()]
+        taken = set(() if is_interruption else self._taken(number, rest))
+        for element in rest:
             sent = self._remove(element, removed)
             if element in taken or is_interruption:
-                taken = [x for x in taken if x != element]
+                taken.discard(element)
                 self.ended.append(Transfer(element, sent, number, is_lost=is_interruption))
         if not is_interruption and not any(_is_argument(x.value, step) for x in changes.removed):
             self._take_persistent(number)
@@ -166,9 +192,9 @@ class _Tracker:
             copies = self.pending[element]
             copies.append(origin or next(iter(copies), 0))
 
-    def _remove(self, element: Element, removed: list[Element]) -> int:
+    def _remove(self, element: Element, removed: _Removed) -> int:
         """Take an element out of `removed` and `pending`; return the step that added it."""
-        removed.remove(element)
+        removed.counts[element] -= 1
         copies = self.pending.get(element)
         return copies.pop(0) if copies else 0
 
@@ -181,15 +207,11 @@ class _Tracker:
             or any(is_named_drop(counter.field) for counter in changes.incremented)
         )
 
-    def _source_of_copy(
-        self, element: Element, removed: Sequence[Element], step: Step, changes: Changes
-    ) -> Element | None:
+    def _source_of_copy(self, element: Element, removed: _Removed, step: Step) -> Element | None:
         """Return the message of which the network makes `element`, by moving, ageing or copying."""
-        if {*changes.written} - changes.incremented:
-            return None
         if self.pending.get(element) and _is_argument(element.value, step):
             return element
-        return next((old for old in removed if _is_same_message(old, element)), None)
+        return removed.original_of(element)
 
     def _taken(self, number: int, removed: Sequence[Element]) -> list[Element]:
         """Return the removed elements that a step evidently receives."""
@@ -318,6 +340,16 @@ def _cleared_fields(module: Module, action: str) -> set[str]:
 def _has_effect(changes: Changes) -> bool:
     """Return whether a step does more than remove elements from one place."""
     return bool(changes.added or changes.written) or len({x.place for x in changes.removed}) > 1
+
+
+def _copy_keys(element: Element, *, is_copy: bool) -> list[Hashable]:
+    """Return keys of which an original and a copy share one if they are the same message."""
+    fields = message_fields(element.value)
+    route = element.place, named_sender(fields), named_recipient(fields)
+    # The sum less one term identifies all the other fields, in constant time.
+    total = sum(map(hash, fields.items()))
+    changeable = (item for item in fields.items() if not is_copy or type(item[1]) is int)
+    return [element.value, *((route, item[0], total - hash(item)) for item in changeable)]
 
 
 def _is_same_message(old: Element, new: Element) -> bool:
