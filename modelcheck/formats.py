@@ -88,6 +88,10 @@ class Renderers(NamedTuple):
             return _call(self.results[form], result, options=options)
         with optional_explanation(f"the details of the {form} report"):
             return _call(self.results[form], result, options=options)
+        return self.render_plain(result, form)
+
+    def render_plain(self, result: object, form: str) -> str:
+        """Return the report without explanations.  Requires: `form` is in `plain`."""
         return _call(self.plain[form], result)
 
     def render_no_verdict(

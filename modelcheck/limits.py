@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from time import process_time
 from typing import Final, NamedTuple, TypeAlias, TypeVar
@@ -50,6 +52,8 @@ _MEMORY_MARGIN_DIVISOR: Final = 8
 """Work after a limit may exceed the memory limit by one part in this many."""
 OVERTIME_S: Final = 30.0
 """How long after the time limit or Ctrl-C a violation may still be replayed."""
+DRAWING_S: Final = 2.0
+"""The processor time that drawing a report may take, even after the time limit."""
 
 ADVICE_ALLOWANCE: Final = 20_000_000
 """The compiled steps that advice may take after any search: about a second.
@@ -62,6 +66,10 @@ taken and histories without events are not advice, and have no budget.
 _ADVICE_SHARE: Final = 0.25
 PYTHON_STEP_COST: Final = 200
 """A step in CPython counts as this many compiled ones."""
+INTERPRETER_COST: Final = 100
+"""The same for an assignment, iteration or call in the IR interpreter."""
+NOTICEABLE_STEPS: Final = 4_000_000
+"""Advice that takes more than this is reported as `SlowAdvice`."""
 _PROGRAMMING_ERRORS: Final = (
     *(ArithmeticError, AssertionError, AttributeError, LookupError, RecursionError),
     *(TypeError, ValueError, InternalError),
@@ -98,6 +106,11 @@ class StageProgress(Progress):
     """A phase that has no counts of states, such as the cross-check or a search for lemmas."""
 
     stage: str
+
+
+@frozen(kw_only=True)
+class SlowAdvice(StageProgress):
+    """The advice on a search is about to take long enough for a user to notice."""
 
 
 class Prefix(NamedTuple):
@@ -163,21 +176,49 @@ def _wall_clock() -> float:
     return time.monotonic()
 
 
+def run_drawing(work: Callable[[], _T], remaining_s: float) -> _T:
+    """Call `work`, which draws a report, until `remaining_s` and `DRAWING_S` are both used up.
+
+    Raises: `TimeLimitExceeded`.
+    """
+    limit = Deadline.after(remaining_s)
+    grace = Deadline(None).with_processor_budget(DRAWING_S)
+    return run_with_watchdog(
+        work, lambda: TimeLimitExceeded if limit.has_expired and grace.has_expired else None
+    )
+
+
 class _OverBudget(BaseException):  # An engine takes an `Exception` for an evaluation error.
     """Advice needs more steps than are left."""
 
 
 @dataclass(eq=False)
 class AdviceBudget:
-    """The compiled steps that are left for the advice on one search, and what was cut short."""
+    """The compiled steps that are left for the advice on one search, and what was cut short.
+
+    Advice pays in two ways.  It calls `count` before work whose size it knows, such as a pass over
+    the states.  Code that runs the spec in CPython finds the budget in `PAYING_ADVICE`, and calls
+    `charge` for whichever advice is running.  That may overdraw the budget: the caller could be
+    updating a structure that a later verdict needs.  So the advice ends only at its next `count`,
+    or at the next run of an action in an `abandonable` block.
+
+    No charge may depend on the clock, or on a cache that timed work can fill.
+    """
 
     steps: float = math.inf
     searched_states: int = 0
     state_cost: float = 0.0
     """The steps that the search took for a state, on average."""
+    is_search_in_python: bool = False
     is_spending: bool = False
+    spent: float = 0.0
+    on_slow: Callable[[], None] = lambda: None
+    """Called once, when the advice so far becomes noticeable."""
     elapsed_s: float = 0.0
     cut_short: dict[Advice, Reason | None] = field(default_factory=dict[Advice, Reason | None])
+    _prepaid: float = 0.0
+    """What the running advice has paid for passes in CPython, which `charge` must not repeat."""
+    _is_abandonable: bool = False
 
     @property
     def stopped(self) -> Reason | None:
@@ -200,14 +241,73 @@ class AdviceBudget:
         elif steps > self.steps:
             raise _OverBudget
         else:
-            self.steps -= steps
+            self._spend(steps)
 
-    def count_states(self, states: int) -> None:
+    def _spend(self, steps: float) -> None:
+        before = self.spent
+        self.steps -= steps
+        self.spent += steps
+        if before <= NOTICEABLE_STEPS < self.spent:
+            self.on_slow()
+
+    def charge(self, steps: float) -> None:
+        """Pay for work of the running advice, even if that overdraws the budget."""
+        prepaid = min(steps, self._prepaid)
+        self._prepaid -= prepaid
+        self._spend(steps - prepaid)
+
+    def charge_runs(self, runs: float) -> None:
+        """Pay for runs of actions in CPython.  In an `abandonable` block, advice may end here."""
+        self.charge(runs * PYTHON_STEP_COST)
+        if self._is_abandonable and self.steps < 0:
+            raise _OverBudget
+
+    def charge_interpreter(self, operations: int) -> None:
+        """Pay for work of the IR interpreter; this is an `Env.charge`."""
+        self.charge(operations * INTERPRETER_COST)
+
+    @contextmanager
+    def spending(self, *, is_free: bool) -> Generator[None]:
+        """Have advice pay for the work in the block, unless it `is_free`."""
+        self.is_spending, self._prepaid = not is_free, 0.0
+        try:
+            with charging(None if is_free else self):
+                yield
+        finally:
+            self.is_spending = False
+
+    @contextmanager
+    def abandonable(self) -> Generator[None]:
+        """Mark advice that changes nothing that outlives it, and so can end between two runs."""
+        before, self._is_abandonable = self._is_abandonable, True
+        try:
+            yield
+        finally:
+            self._is_abandonable = before
+
+    def count_states(self, states: float) -> None:
         """Count a pass over the steps of this many states."""
-        self.count(states * self.state_cost)
+        steps = states * self.state_cost
+        self.count(steps)
+        if self.is_search_in_python:
+            self._prepaid += steps
 
     def count_python_steps(self, steps: int) -> None:
         self.count(steps * PYTHON_STEP_COST)
+
+
+PAYING_ADVICE: Final = ContextVar[AdviceBudget | None]("paying_advice", default=None)
+"""The budget that pays for running the spec in CPython; `None` during the work on a verdict."""
+
+
+@contextmanager
+def charging(budget: AdviceBudget | None) -> Generator[None]:
+    """Charge the runs of the spec in the block to `budget`, or to none."""
+    token = PAYING_ADVICE.set(budget)
+    try:
+        yield
+    finally:
+        PAYING_ADVICE.reset(token)
 
 
 @dataclass(eq=False)
@@ -435,20 +535,23 @@ class Deadline:
             return None
         # Other advice can fail a gate or a test, so its errors are not contained.
         faults = _PROGRAMMING_ERRORS if advice is Advice.TRACES else ()
+        stage = "stuck instances" if advice is Advice.STUCK else advice.value
+        budget.on_slow = lambda: self.report(lambda at: SlowAdvice(0, 0, 0, 0, at, stage=stage))
         try:
-            budget.is_spending = not is_requested
-            self.begin_phase("stuck instances" if advice is Advice.STUCK else advice.value)
+            self.begin_phase(stage)
             with cooperating(self.remaining_s), current_latch().shield(is_on=False):
                 self.check_cancelled()
                 self.allow_overtime()  # A kill during a long native call would lose the verdicts.
-                with optional_explanation(advice.value, faults):
+                with (
+                    budget.spending(is_free=is_requested),
+                    optional_explanation(advice.value, faults),
+                ):
                     return work() if polls else run_with_watchdog(work, self._exceeded_limit)
         except _OverBudget:
             budget.cut_short.setdefault(advice, None)
         except (CancelledError, *STOP_EXCEPTIONS) as error:
             budget.cut_short[advice] = stop_reason(error)
         finally:
-            budget.is_spending = False
             budget.elapsed_s += self.now() - start
         return None
 

@@ -15,9 +15,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from modelcheck.cli import output
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
@@ -27,6 +28,7 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 if TYPE_CHECKING:
     from modelcheck.cli.error_handling import Failure
     from modelcheck.report.no_verdict import NoVerdict
+    from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal import RenderOptions
     from modelcheck.runner.spec_loading import RejectedSpec
 
@@ -49,6 +51,10 @@ class ReportWriter:
     renderers: Renderers
     last_line: str | None = None
     """What a text file ends with."""
+    is_terse: bool = False
+    """Whether `--json` or `--quiet` was given, so that only a report states a verdict."""
+    time_limit_s: float | None = None
+    """The time that each spec has, which also ends the drawing of its traces."""
     _file_parts: list[str] = field(default_factory=list[str])
     _stdout_parts: list[str] = field(default_factory=list[str])
     """Output buffered until the end, for formats that form a single document."""
@@ -108,7 +114,22 @@ class ReportWriter:
 
     def render(self, result: object) -> str:
         """Return `result` in the format of stdout."""
-        return self.renderers.render(result, self.stdout_format, self.render_options)
+        return self.render_as(result, self.stdout_format, self.render_options)
+
+    def render_as(self, result: object, form: str, options: RenderOptions) -> str:
+        """Return `result` in a format, or its plain report if drawing outlasts the time limit."""
+        render = partial(self.renderers.render, result, form, options)
+        # The plain JSON report would be no faster.
+        if self.time_limit_s is None or form == "json" or form not in self.renderers.plain:
+            return render()
+        from modelcheck.limits import TimeLimitExceeded, run_drawing  # slow to load
+
+        outcome = cast("Outcome", result)
+        if outcome.result.violations:
+            with suppress(TimeLimitExceeded):
+                return run_drawing(render, self.time_limit_s - outcome.seconds.total)
+            return self.renderers.render_plain(replace(outcome, is_drawing_cut_short=True), form)
+        return render()
 
     def write_stdout(self, text: str) -> None:
         """Print `text` to stdout, or buffer it if the format is a single document."""
@@ -123,7 +144,7 @@ class ReportWriter:
         """Add `result` to the contents of the report file, if there is one."""
         if self.path is not None:
             options = self.render_options.for_file()
-            self._file_parts.append(self.renderers.render(result, self.file_format, options))
+            self._file_parts.append(self.render_as(result, self.file_format, options))
 
     def report(self, render: Callable[[str, RenderOptions], str]) -> None:
         """Print and save a result that `render` returns for a given format."""
@@ -221,4 +242,4 @@ def make_report_writer(
     else:
         shown = saved if path is None else stdout_format
     options = output.terminal_options(color, selected_covers, is_full=is_full)
-    return ReportWriter(shown, options, path, saved, subject, renderers)
+    return ReportWriter(shown, options, path, saved, subject, renderers, is_terse=as_json or quiet)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.cli.error_handling import Failure, classify_exception
 from modelcheck.cli.output import emit, has_known_width, print_diagnostics, print_error, print_note
 from modelcheck.host.interrupts import current_latch
-from modelcheck.limits import Progress, StageProgress
+from modelcheck.limits import Progress, SlowAdvice, StageProgress
 from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.no_verdict import NoVerdict
 from modelcheck.report.notes import (
@@ -28,13 +28,13 @@ from modelcheck.report.terminal import wrap_words
 from modelcheck.report.text import check
 from modelcheck.report.text.result_line import overall_result
 from modelcheck.runner.exit_status import worst_exit_code
-from modelcheck.runner.progress_log import PythonTierStart, show_sharded_progress
+from modelcheck.runner.progress_log import PythonTierStart, ViolationsFound, show_sharded_progress
 from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.explanation_faults import optional_explanation
-from modelcheck.source.quoting import escape_controls
+from modelcheck.source.quoting import escape_controls, quote_names
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -77,6 +77,10 @@ class Reporter:
     """The reasons for using the Python engine that have been shown, each with its spec."""
     _tier_start: PythonTierStart | None = None
     """The announcement of the latest search on the Python tier."""
+    _violated: dict[str, None] = field(default_factory=dict[str, None])
+    """The claims that the running check has found violated, in that order."""
+    _violation_note: str | None = None
+    """What to say about them if their report has to wait for advice."""
 
     def __post_init__(self) -> None:
         self.writer.render_options = replace(self.writer.render_options, is_titled=self.titled)
@@ -88,6 +92,11 @@ class Reporter:
             self._tier_start = progress
             self._print_blockers(progress.spec, progress.tier_note)
             return
+        if isinstance(progress, ViolationsFound):
+            self._show_violations(progress)
+            return
+        if isinstance(progress, SlowAdvice):
+            self.print_note_once(self._violation_note)
         if isinstance(progress, StageProgress):
             self.show_stage_progress(progress)
             return
@@ -106,6 +115,16 @@ class Reporter:
             depth=progress.depth,
             seconds=progress.seconds,
         )
+
+    def _show_violations(self, found: ViolationsFound) -> None:
+        """Name the violated claims in the progress line at once, and prepare a note for logs."""
+        if self.writer.is_terse:
+            return
+        self._violated |= dict.fromkeys(found.claims)
+        text = escape_controls(f"{found.spec} violates {quote_names([*self._violated])}")
+        self._violation_note = f"{text}; the report follows"
+        self._progress.prefix = f"{text}; "
+        self._progress.show_or_log("checking", time.monotonic() - self._start)
 
     def _print_slow_modes(self, progress: Progress) -> None:
         """Print these notes exactly as `_report_outcome` would, so that it does not repeat them."""
@@ -145,6 +164,8 @@ class Reporter:
         try:
             for result in checked:
                 self._progress.clear()
+                self._violated.clear()
+                self._violation_note, self._progress.prefix = None, ""
                 codes.append(result.exit_code)
                 if isinstance(result, RejectedSpec):
                     is_variant[result.spec] = result.is_variant
@@ -246,7 +267,7 @@ class Reporter:
         match self.writer.stdout_format:
             case "text" if not is_abbreviated:
                 options = replace(self.writer.render_options, lists_blockers=False)
-                text = self.writer.renderers.render(outcome, "text", options)
+                text = self.writer.render_as(outcome, "text", options)
                 self._print_separated(text, _LastOutput.BLOCK)
             case "text" if outcome.declared is not None:
                 pass  # shown in the variant table instead

@@ -290,6 +290,7 @@ class SequentialBFS:
         """Return the verdicts with the traces that BFS found, and open the budget for advice."""
         steps = self._generated * PYTHON_STEP_COST
         is_limited, weight = self._options.limits_advice, self.step_weight()
+        self._deadline.advice.is_search_in_python = True
         self._deadline.advice.open(self._expanded, steps, is_limited=is_limited, step_weight=weight)
         result = with_safe_depth(self._untraced_result(stopped))
         return self._settlement.with_traces(result, self._hits, self.replay_hit)

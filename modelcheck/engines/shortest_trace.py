@@ -11,6 +11,8 @@ forwards.  The number of faults is minimal, and the number of switches is minima
 
 - The cost is one single-threaded sweep for each violated claim.  It is advice (decision 046):
   beyond the budget or a limit, the first trace is reported.
+- The beam may spend half of the budget that the sweep leaves.  Where steps are costly it narrows,
+  down to one path, which still has the fewest faults.
 - A cover's witness is optimised only if the cover is requested by name or the report has diagrams,
   so a passing check pays nothing.
 - A lasso's length is that of its stem.  Its cycle is the first one found, since comparing all
@@ -32,7 +34,7 @@ from modelcheck.engines.options import Options
 from modelcheck.engines.replay import validate_trace
 from modelcheck.engines.settlement import with_trace
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.limits import Deadline
+from modelcheck.limits import AdviceBudget, Deadline
 from modelcheck.semantics.results.verdict import Advice, Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.frozen import frozen
@@ -42,6 +44,9 @@ BEAM_WIDTH: Final = 1024
 
 _SUCCESSOR_CACHE_SIZE: Final = 4 * BEAM_WIDTH
 """The number of states whose successors are cached."""
+
+_BEAM_SHARE: Final = 0.5
+"""The part of the remaining budget for advice beyond which the beam narrows."""
 
 _Location = TypeVar("_Location")
 
@@ -197,23 +202,31 @@ _Candidate: TypeAlias = tuple[tuple[int, int], NextStep, _BeamEntry | None, obje
 """The lexicographic key, the last step, the prefix, the actor and the context switches."""
 
 
-def best_trace(model: Model, depth: int, oracle: PathOracle) -> tuple[Transition, ...] | None:
+def best_trace(
+    model: Model, depth: int, oracle: PathOracle, budget: AdviceBudget
+) -> tuple[Transition, ...] | None:
     """Return the best trace of `depth` steps, or `None` if the model does not repeat its steps.
 
     It has the fewest faults.  The beam keeps the prefixes with the fewest context switches, then
     the first in order.
     Requires: the model is active.
-    Cost: at most `max(BEAM_WIDTH, depth)` states are expanded.
+    Cost: at most `max(BEAM_WIDTH, depth)` states are expanded, and fewer if `budget` is short.
     """
     width = max(1, BEAM_WIDTH // max(1, depth))
     beam: list[_BeamEntry | None] = [None]
+    spent_at_end = budget.spent + _BEAM_SHARE * budget.steps
     for position in range(depth + 1):
+        # The remaining steps of the trace get equal shares.  The best entries come first.
+        spent_at_next = budget.spent + (spent_at_end - budget.spent) / (depth + 1 - position)
         candidates: list[_Candidate] = []
         steps: dict[Hashable, Sequence[NextStep]] = {}
         for entry in beam:
+            if candidates and budget.spent > spent_at_next:
+                break
             node, order = (None, 0) if entry is None else (entry.node, entry.order)
             if node not in steps:
-                steps[node] = _with_fewest_faults(model, oracle.next_steps(position, node))
+                with budget.abandonable():
+                    steps[node] = _with_fewest_faults(model, oracle.next_steps(position, node))
             for step in steps[node]:
                 actor = model.actor(step.transition)
                 is_switch = entry is not None and position > 1 and actor != entry.actor
@@ -225,7 +238,8 @@ def best_trace(model: Model, depth: int, oracle: PathOracle) -> tuple[Transition
 
 def _with_fewest_faults(model: Model, steps: Sequence[NextStep]) -> Sequence[NextStep]:
     faults = [step.faults_ahead + model.is_fault(step.transition) for step in steps]
-    return [step for step, total in zip(steps, faults, strict=True) if total == min(faults)]
+    fewest = min(faults, default=0)
+    return [step for step, total in zip(steps, faults, strict=True) if total == fewest]
 
 
 def _prune_beam(candidates: Iterable[_Candidate], width: int) -> list[_BeamEntry]:
@@ -251,10 +265,10 @@ def _unlink_transitions(entry: _BeamEntry | None) -> tuple[Transition, ...]:
 
 
 def best_trace_and_hit(
-    model: Model, target: TraceTarget, oracle: PathOracle
+    model: Model, target: TraceTarget, oracle: PathOracle, budget: AdviceBudget
 ) -> tuple[Trace, Hit] | None:
     """Return the best shortest trace to `target` and its hit, or `None` as `best_trace`."""
-    path = best_trace(model, target.depth, oracle)
+    path = best_trace(model, target.depth, oracle, budget)
     if path is None:
         return None
     before, after = path[-2].target, path[-1].target
@@ -269,12 +283,19 @@ def with_best_traces(
     level_starts: Sequence[int],
     oracle_for: Callable[[TraceTarget], PathOracle],
     deadline: Deadline,
+    sweep_weight: float = 1,
 ) -> Result:
-    """Replace the traces of a BFS by the best of their length, within the budget for advice."""
+    """Replace the traces of a BFS by the best of their length, within the budget for advice.
+
+    A step of the oracle's sweep is `sweep_weight` times as costly as is usual.
+    """
+    budget = deadline.advice
 
     def improve(result: Result, target: TraceTarget) -> Result:
-        deadline.advice.count_states(level_starts[target.depth + target.is_terminal])
-        best = best_trace_and_hit(model, target, oracle_for(target))
+        budget.count_states(sweep_weight * level_starts[target.depth + target.is_terminal])
+        with budget.abandonable():
+            oracle = oracle_for(target)
+        best = best_trace_and_hit(model, target, oracle, budget)
         if best is None or with_trace(result, *best) == result:
             return result
         return with_trace(result, *validate_trace(model, *best))

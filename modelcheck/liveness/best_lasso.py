@@ -52,7 +52,7 @@ class LivenessViolation:
         oracle = _LassoPathOracle(
             system, context.graph, self.lasso, context.finder.stem_dag(self.lasso)
         )
-        steps = best_trace(SpecModel(system), self.lasso.length, oracle)
+        steps = best_trace(SpecModel(system), self.lasso.length, oracle, context.budget)
         if steps is None:  # its initial state is beyond the beam
             return self.counterexample(context)
         taken = steps[: len(self.lasso.states)]  # without the step that closes the cycle

@@ -21,7 +21,7 @@ from modelcheck.engines.python.transition_system import (
 )
 from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.values import Value
-from modelcheck.limits import AdviceBudget
+from modelcheck.limits import PAYING_ADVICE, AdviceBudget
 from modelcheck.liveness.automata.emptiness import EmptinessCheck
 from modelcheck.liveness.automata.graph import FairnessMasks, StateLasso, fairness_masks
 from modelcheck.liveness.automata.lasso import StemDag
@@ -209,6 +209,8 @@ class PythonLassoFinder:
 
         @cache
         def non_fault_successors(before: int) -> frozenset[StepTarget]:
+            if (budget := PAYING_ADVICE.get()) is not None:
+                budget.count(0)  # The stems are not kept, so overdrawn advice can end here.
             steps = system.successors(state(before))
             return frozenset(step.target for step in steps if not system.is_fault(step))
 

@@ -22,6 +22,8 @@ class ProgressLine:
         self._enabled = stream.isatty()
         self._is_pipe = stream is sys.stderr and not self._enabled
         self._logged_s = 0.0
+        self.prefix = ""
+        """What a terminal shows in front of any status."""
         self.set_status("running")
 
     def show_statistics(
@@ -66,7 +68,7 @@ class ProgressLine:
         """Show `text` with the time; without a terminal, log it once in each interval."""
         line = f"{text}, {seconds:.0f} s"
         if self._enabled:
-            self.show_text(self._fit(line))
+            self.show_text(self._fit(self.prefix + line))
         elif not self.set_status(text) and seconds >= self._logged_s + heartbeat.INTERVAL_S:
             self._logged_s = seconds - seconds % heartbeat.INTERVAL_S
             self._write(f"progress: {line}\n")

@@ -1,4 +1,4 @@
-"""Report progress: the start of a search on the Python tier, and the state of a sharded one."""
+"""Report progress: the start of a search on the Python tier, violations, and a sharded search."""
 
 from __future__ import annotations
 
@@ -25,6 +25,14 @@ class PythonTierStart(Progress):
 
     spec: str
     tier_note: PythonTierNote
+
+
+@frozen(kw_only=True)
+class ViolationsFound(Progress):
+    """The report that the traces to these `claims` have replayed; advice has yet to follow."""
+
+    spec: str
+    claims: tuple[str, ...]
 
 
 def announce_python_tier(

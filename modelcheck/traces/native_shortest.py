@@ -45,6 +45,7 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.transition_system import StepTarget
 from modelcheck.host.cache import Cache
+from modelcheck.limits import AdviceBudget
 from modelcheck.runtime.structure import PyObject
 from modelcheck.source.frozen import frozen
 
@@ -58,6 +59,12 @@ _FAULT_BITS: Final = 32
 """The width of a fault count."""
 
 _FILTER_WORDS: Final = 1 << 14
+
+_LOOKUP_STEPS: Final = 3
+"""Packing a transition's target and looking it up costs as much as this many steps in CPython."""
+
+USUAL_STATE_WORDS: Final = 5
+"""A sweep over larger states is slower in proportion."""
 
 _OPTIMISED_STEPS: Final = 1 << 17
 """After a search with fewer steps, optimising the sweeps takes longer than it saves."""
@@ -112,13 +119,14 @@ class NativePathOracle:
         successors: shortest_trace.SuccessorFunction,
         initial: InitialStates,
         target: shortest_trace.TraceTarget,
+        budget: AdviceBudget,
     ) -> None:
         """Sweep backward from `target`.
 
         Requires: all levels before it are expanded, and the transition system's context is active.
         """
         self._functions, self._search, self._target = functions, search, target
-        self._initial, self._successors = initial, successors
+        self._initial, self._successors, self._budget = initial, successors, budget
         self._fallback, self._system = fallback, fallback.system
         is_fault = bytes(action.fault for action in self._system.program.module.actions)
         arrays = search.arrays
@@ -195,7 +203,9 @@ class NativePathOracle:
         faults_after = partial(
             self._faults_if_hit if is_last else partial(self._faults_after_step, depth), state
         )
-        return shortest_trace.steps_on_shortest_paths(self._successors(state), faults_after)
+        transitions = self._successors(state)
+        self._budget.count_python_steps(_LOOKUP_STEPS * len(transitions))
+        return shortest_trace.steps_on_shortest_paths(transitions, faults_after)
 
     def _best_initial_steps(self) -> Sequence[shortest_trace.NextStep]:
         """Return up to `BEAM_WIDTH` of the initial states with the fewest faults ahead."""

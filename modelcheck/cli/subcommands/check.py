@@ -132,6 +132,7 @@ def command(
         return watch_spec(spec, invocation.arguments)
     is_folder = Path(spec).is_dir()
     titled = is_folder or request.variant is not None
+    writer.time_limit_s = request.limits.seconds
     reporter = Reporter(writer, brief=is_folder, titled=titled, locates_failures=watch)
     # A spawned child could not tell the watcher which files the spec imports.
     results = check(request, reporter.show_search_progress, in_process=watch and not can_fork())

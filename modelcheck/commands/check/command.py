@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -25,6 +26,7 @@ from modelcheck.runner.engine_selection import preload_engines, search_and_cross
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.exit_status import compare_violations, variant_status
 from modelcheck.runner.histories import with_events
+from modelcheck.runner.progress_log import ViolationsFound
 from modelcheck.runner.request import CheckRequest, with_hunt_time
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
@@ -247,9 +249,10 @@ def _search(
     """Run the requested engine on `spec`, in the time that remains."""
     cross_check, observer = request.engine_options.cross_check, context.on_progress
     limits = context.remaining(options.limits)
-    options = replace(
-        options, limits=limits, on_violation=spec_runner.violation_keeper(spec, cross_check)
-    )
+    keeper = spec_runner.violation_keeper(spec, cross_check)
+    if observer is not None and not (spec.is_variant or request.is_bounded or request.hunt):
+        keeper = partial(_announce_and_keep, spec, observer, keeper)
+    options = replace(options, limits=limits, on_violation=keeper)
     if request.is_bounded:
         from modelcheck.proofs.bmc.command import run_bmc  # loads z3
 
@@ -268,7 +271,22 @@ def _search(
         return result
     context = replace(context, refunded_s=context.refunded_s + result.profile_s)
     limits = replace(context.remaining(request.limits), memory_bytes=memory_bytes)
-    return _add_points_of_no_return(spec, result, Deadline.start(limits, observer))
+    deadline = Deadline.start(limits, observer)
+    deadline.advice.open(0, 0, is_limited=options.limits_advice)
+    return _add_points_of_no_return(spec, result, deadline)
+
+
+def _announce_and_keep(
+    spec: PreparedSpec,
+    observer: ProgressObserver,
+    keeper: Callable[[Result], None] | None,
+    so_far: Result,
+) -> None:
+    """Report the replayed violations of a search that has not ended, and pass it to `keeper`."""
+    if claims := tuple(so_far.violated):
+        observer(ViolationsFound(0, 0, 0, 0, 0.0, spec=spec.loaded.module.name, claims=claims))
+    if keeper is not None:
+        keeper(so_far)
 
 
 def _search_and_restart(
@@ -335,7 +353,7 @@ def _search_exhaustively(
 def _add_points_of_no_return(spec: PreparedSpec, result: Result, deadline: Deadline) -> Result:
     """Annotate each counterexample with the step after which the violation is unavoidable.
 
-    Those that are left when a limit is reached stay as they are.
+    Those that are left at a limit, or at the end of the budget, stay as they are.
     """
     from modelcheck.traces.why.explainer import first_doomed_step  # slow to import
 
@@ -344,7 +362,8 @@ def _add_points_of_no_return(spec: PreparedSpec, result: Result, deadline: Deadl
     def annotate() -> None:
         for index, claim in enumerate(result.properties):
             if isinstance(verdict := claim.verdict, Violated):
-                step = first_doomed_step(spec.program, claim, verdict)
+                with deadline.advice.abandonable():
+                    step = first_doomed_step(spec.program, claim, verdict)
                 properties[index] = replace(
                     claim, verdict=replace(verdict, point_of_no_return=step)
                 )

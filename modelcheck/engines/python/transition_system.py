@@ -33,6 +33,7 @@ from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.lang.marks import member_name
+from modelcheck.limits import PAYING_ADVICE, charging
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step, binding_values
 from modelcheck.source.diagnostic import SpecError
@@ -345,6 +346,8 @@ class TransitionSystem:
     ) -> Transition | None:
         """Run a method once with the current script; return `None` if it is disabled."""
         instances, context = self.instances, self.context
+        if (budget := PAYING_ADVICE.get()) is not None:
+            budget.charge_runs(1 + context.option_count // _OPTIONS_PER_RUN)
         context.rewind()
         if state is None and (start := self.program.start) is not None:
             first = instances.state_from_start(start)
@@ -466,7 +469,8 @@ class ActionPredicates:
             self._system = TransitionSystem(self._program, self._instances)
         system, actions = self._system, self._program.module.actions
         steps: dict[str, list[tuple[Arguments, InternedState]]] = {}
-        with use_context(system.context):
+        # Advice pays for these by the pass: what is cached depends on when timed checks have run.
+        with use_context(system.context), charging(None):
             for index, arguments, _, after in system.successors(state):
                 if not isinstance(after, StepError):
                     steps.setdefault(actions[index].name, []).append((arguments, after))

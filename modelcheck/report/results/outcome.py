@@ -109,6 +109,8 @@ class Outcome:
     """The errors of the checker that the run has survived, each with what it has cost."""
     has_siblings: bool = False
     """Whether the command checks other specs of the same file, so that a report needs a title."""
+    is_drawing_cut_short: bool = False
+    """Whether the time limit has ended the full report, so that the plain one stands in."""
 
     @property
     def differs_from_declaration(self) -> bool:

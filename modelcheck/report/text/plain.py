@@ -1,4 +1,4 @@
-"""The plain text report, which stands in for a report whose renderer has failed.
+"""The plain text report, which stands in for a report whose renderer has failed or is late.
 
 It has the verdict and each counterexample, and uses no analysis: a step is its action and the
 whole value of each field that it changes.  See `source/explanation_faults.py`.
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
 
 _NOTE: Final = "note: this report has no explanations, because of an internal error"
+_LATE_NOTE: Final = "note: this report has no explanations, for lack of time (raise --time)"
 
 
 def plain_steps(module: Module, trace: Trace, loop: int | None = None) -> str:
@@ -58,7 +59,7 @@ def plain_text(outcome: Outcome) -> str:
         steps = plain_steps(outcome.module_for_claim(claim.name), verdict.trace, verdict.loop_start)
         head = f"violated {claim.name} {format_binding(verdict.binding)}".rstrip()
         blocks.append(f"{escape_controls(head)}\n{steps}")
-    return "\n\n".join([*blocks, _NOTE])
+    return "\n\n".join([*blocks, _LATE_NOTE if outcome.is_drawing_cut_short else _NOTE])
 
 
 def plain_title(outcome: Outcome) -> str:

@@ -40,6 +40,7 @@ from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled, oneof
 from modelcheck.lang.components import Wiring
 from modelcheck.lang.intrinsics import current_run
+from modelcheck.limits import PAYING_ADVICE
 from modelcheck.passes.fallible_searches import fallible_loops
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.runtime.structure import PyObject
@@ -125,8 +126,10 @@ def _as_method(function: Function, accelerator: LoadedSpec) -> Callable[..., obj
             parameter.name: to_declared_value(argument, parameter.type)
             for parameter, argument in zip(function.parameters, arguments, strict=True)
         }
+        budget = PAYING_ADVICE.get()
+        charge = None if budget is None else budget.charge_interpreter
         start = environment.Env(
-            fields=fields, locals=bound, before=before, choices=_EngineChoices(), module=module
+            fields, bound, before, _EngineChoices(), module=module, charge=charge
         )
         try:
             end, completion = evaluation.execute(function.body, start)

@@ -296,7 +296,11 @@ class ResultBuilder:
         if not (options.picks_best_traces and self._hits.displayed_keys(options)):
             return result
         from modelcheck.engines import shortest_trace  # slow to import
-        from modelcheck.traces.native_shortest import NativePathOracle, compile_sweep_functions
+        from modelcheck.traces.native_shortest import (
+            USUAL_STATE_WORDS,
+            NativePathOracle,
+            compile_sweep_functions,
+        )
 
         # The search for liveness may have run the same kernel without its claims.
         search.kernels[-1].skip_claims(self._code.bits.masks(self._names).unselected)
@@ -305,17 +309,25 @@ class ResultBuilder:
         successors = shortest_trace.memoised_successors(model)
 
         def oracle_for(target: shortest_trace.TraceTarget) -> NativePathOracle:
-            self._deadline.advice.count_python_steps(target.depth)
+            budget = self._deadline.advice
+            budget.count_python_steps(target.depth)
             return NativePathOracle(
-                functions(), search, self._fallback, successors, self._initial_states, target
+                functions(),
+                search,
+                self._fallback,
+                successors,
+                self._initial_states,
+                target,
+                budget,
             )
 
         bits = self._code.bits  # The sweep cannot tell the claims that share a bit apart.
         shared = {claim.name for claim in (*bits.overflow_states, *bits.overflow_steps)}
         shown = shortest_trace.trace_targets(model, self._hits, options, lambda at: at.is_stuck)
         targets = (target for target in shown if target.key[1] not in shared)
+        weight = max(1, self._code.layout.words / USUAL_STATE_WORDS)
         return shortest_trace.with_best_traces(
-            result, model, targets, starts, oracle_for, self._deadline
+            result, model, targets, starts, oracle_for, self._deadline, weight
         )
 
     def _replay_hit(self, located: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:

@@ -49,6 +49,7 @@ from modelcheck.ir.values import Atom, Value, canonical_key
 from modelcheck.lang import Component, Disabled, Spec
 from modelcheck.lang.intrinsics import Failure, OutsideRunError
 from modelcheck.lang.sorts import Sort
+from modelcheck.limits import PAYING_ADVICE
 from modelcheck.logs.events import matches
 from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.runtime.description import ParameterDomain, SpecDescription
@@ -242,7 +243,11 @@ class PythonTierSystem(transition_system.TransitionSystem):
         return iter(self._steps.transitions(None) or [transition_system.NO_INITIAL_TRANSITION])
 
     def successors(self, state: InternedState) -> Iterator[Transition]:
-        return iter(self._steps.transitions(state))
+        transitions = self._steps.transitions(state)
+        # Runs are not counted, since their number depends on what is memoised.
+        if (budget := PAYING_ADVICE.get()) is not None:
+            budget.charge_runs(len(transitions))
+        return iter(transitions)
 
     def action_successors(self, index: int, state: InternedState) -> Iterator[Transition]:
         return (step for step in self._steps.transitions(state) if step.action == index)
