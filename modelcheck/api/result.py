@@ -39,7 +39,7 @@ _IFRAME_TEMPLATE: Final = (
 )
 _HEADER_HEIGHT_PX: Final = 420
 """The height of the HTML report without any trace steps."""
-_ROW_HEIGHT_PX: Final = 44
+_ROW_HEIGHT_PX: Final = 60
 _MAX_HEIGHT_PX: Final = 900
 
 

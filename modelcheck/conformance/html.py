@@ -104,10 +104,8 @@ def explained_prefix(
     shown[-1] = replace(shown[-1], error=divergence.blamed.because[0])
     places = tuple(_positions(view, divergence.blamed.location))
     # Only some of the messages in flight were sent by the steps that are shown.
-    messages = tuple(
-        message for message in view.messages if message.taken is not None or not omitted
-    )
-    return replace(view, steps=tuple(shown), messages=messages, places=places, first=omitted)
+    in_flight = 0 if omitted else view.in_flight
+    return replace(view, steps=tuple(shown), in_flight=in_flight, places=places, first=omitted)
 
 
 def _last_rows(case: Investigation, blamed: Diagnosis, omitted: int, count: int) -> list[_Row]:
@@ -196,7 +194,7 @@ def _with_origin(case: Investigation, step: StepView, row: _Row) -> StepView:
     verb = "the spec returns" if row.event is case.blame.blamed.event else "returns"
     returned = (choice for choice in row.choices if case.module is None and choice is not None)
     results = [f"{verb} {case.result_text(row.action, value)}" for value in returned]
-    return replace(step, other_changes=(origin, *results, *step.other_changes), events=(origin,))
+    return replace(step, remarks=(origin, *results, *step.remarks), events=(origin,))
 
 
 class _Projection:

@@ -18,6 +18,7 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import EnumType, IntType, StrType
 from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.semantics.trace import process_name
+from modelcheck.source.quoting import escape_controls
 
 _THREAD_NAME: Final = re.compile(
     r"(t|p|i|me|who|tid|pid|proc|process|thread|task|worker|actor|agent|node|peer|replica|client"
@@ -124,7 +125,9 @@ class Threads:
                 return process.instance_name(value)
         if self._is_history or isinstance(value, Atom):  # It must match the lane of its events.
             return process_name(value)
-        return value if isinstance(value, str) and value.strip() else kind + format_value(value)
+        if isinstance(value, str) and value.strip():
+            return escape_controls(value)
+        return kind + format_value(value)
 
 
 def plain_values(parameter: Parameter, limit: int) -> tuple[Value, ...]:

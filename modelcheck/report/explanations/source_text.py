@@ -62,8 +62,13 @@ def mentioned_fields(
     function: Function, module: Module, sources: Mapping[str, SourceFile]
 ) -> list[str]:
     """Return the fields that the method names, or a method of its file that it names."""
-    names = {node.attr for node in _reachable(function, sources) if isinstance(node, ast.Attribute)}
+    names = mentioned_attributes(function, sources)
     return [field.name for field in module.fields if field.name.rpartition(".")[2] in names]
+
+
+def mentioned_attributes(function: Function, sources: Mapping[str, SourceFile]) -> set[str]:
+    """Return the attributes that the method names, or a method of its file that it names."""
+    return {node.attr for node in _reachable(function, sources) if isinstance(node, ast.Attribute)}
 
 
 def mentioned_keys(

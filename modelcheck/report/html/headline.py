@@ -28,27 +28,19 @@ from modelcheck.semantics.interpreter.transition_system import claim_env, succes
 from modelcheck.semantics.ltl import ground_claim
 from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import State, Trace
-from modelcheck.source.frozen import frozen
 
 _MAX_PHRASES: Final = 3
 
 
-@frozen(slots=True)
-class Headline:
-    """A sentence, which may be empty, and the fields that it mentions in backticks."""
+def violation_headline(module: Module, claim_result: PropertyResult, violated: Violated) -> str:
+    """Describe how the processes bound by a violated claim differ at the end, or their values.
 
-    text: str
-    fields: frozenset[str]
-
-
-def violation_headline(
-    module: Module, claim_result: PropertyResult, violated: Violated
-) -> Headline:
-    """Describe how the processes bound by a violated claim differ at the end, or their values."""
+    The sentence has the names of fields in backticks, and may be empty.
+    """
     if claim_result.kind is ClaimKind.RECOVERABLE:
-        return Headline("From the last state on, the condition can never be true.", frozenset())
+        return "From the last state on, the condition can never be true."
     if not module.has_bodies:
-        return Headline("", frozenset())
+        return ""
     if (missing := _find_missing_element(module, claim_result.name, violated)) is not None:
         return missing
     names = [*dict.fromkeys(value for _, value in violated.binding if isinstance(value, Atom))]
@@ -68,12 +60,11 @@ def violation_headline(
             )
         ]
     for lead, describe in strategies:
-        found = [(field, phrase) for field in deciding for phrase in describe(*final[field])]
+        found = [phrase for field in deciding for phrase in describe(*final[field])]
         phrases = found[:_MAX_PHRASES]
-        if any(phrase.subject in {name.name for name in names} for _, phrase in phrases):
-            text = lead + join_phrases([phrase for _, phrase in phrases])
-            return Headline(f"{text}.", frozenset(field for field, _ in phrases))
-    return Headline("", frozenset())
+        if any(phrase.subject in {name.name for name in names} for phrase in phrases):
+            return f"{lead}{join_phrases(phrases)}."
+    return ""
 
 
 def _sentence_opening(violated: Violated) -> str:
@@ -130,7 +121,7 @@ def _fields_in_explanation(explanation: truth_explanation.Explanation) -> Iterat
 # `Message(source, ordinal) in self.log[p]`  "Process1 never has Message(Process1, 2) in `log`"
 
 
-def _find_missing_element(module: Module, claim_name: str, violated: Violated) -> Headline | None:
+def _find_missing_element(module: Module, claim_name: str, violated: Violated) -> str | None:
     """Describe the first membership test of the claim that is false in every state, if any."""
     states = violated.trace.states
     conditions = (
@@ -148,10 +139,9 @@ def _find_missing_element(module: Module, claim_name: str, violated: Violated) -
                         continue
                     element_text = format_value(evaluate(element, envs[-1]))
                     if isinstance(container, FieldRead):
-                        return Headline(f"{element_text} is never in `{name}`.", frozenset({name}))
+                        return f"{element_text} is never in `{name}`."
                     owner = format_value(evaluate(container.key, envs[-1]))
-                    text = f"{owner} never has {element_text} in `{name}`."
-                    return Headline(text, frozenset({name}))
+                    return f"{owner} never has {element_text} in `{name}`."
             case _:
                 pass
     return None
@@ -166,17 +156,7 @@ _MAX_STEPS: Final = 50
 _MAX_ITEMS: Final = 3
 
 
-@frozen(slots=True)
-class Livelock:
-    """The `fields` that change in the cycle, and a sentence about it, which may be empty."""
-
-    fields: frozenset[str]
-    text: str
-
-
-def find_livelock(
-    module: Module, trace: Trace, start: int, read: Collection[str]
-) -> Livelock | None:
+def livelock_headline(module: Module, trace: Trace, start: int, read: Collection[str]) -> str:
     """Describe the cycle that follows step `start`, unless it is empty or changes `read` fields."""
     states = [step.state for step in trace.steps[start:] if step.state is not None]
     changing = frozenset(
@@ -185,9 +165,9 @@ def find_livelock(
         if len({state[number] for state in states}) > 1
     )
     if not changing or not changing.isdisjoint(read):
-        return None
+        return ""
     clauses = [*_clauses(module, trace, start, states)] if len(states) <= _MAX_STEPS else []
-    return Livelock(changing, f"The loop {', and '.join(clauses)}." if clauses else "")
+    return f"The loop {', and '.join(clauses)}." if clauses else ""
 
 
 def _clauses(module: Module, trace: Trace, start: int, states: Sequence[State]) -> Iterator[str]:

@@ -21,7 +21,7 @@ from modelcheck.report.explanations.vacuity import (
 )
 from modelcheck.report.explanations.violations import explain_violation_unwrapped
 from modelcheck.report.html import trace_view
-from modelcheck.report.html.headline import Headline, find_livelock, violation_headline
+from modelcheck.report.html.headline import livelock_headline, violation_headline
 from modelcheck.report.html.render import render_template
 from modelcheck.report.html.state_phrases import explain_blocked_processes
 from modelcheck.report.html.view_model import (
@@ -244,26 +244,23 @@ def _violation_view(
         because = tuple(explain_violation_unwrapped(module, outcome.sources, claim_result))
         blocked = tuple(explain_blocked_processes(module, outcome.sources, claim_result, violated))
     else:  # These would describe the history's fields.
-        headline, because, blocked = Headline("", frozenset()), (), ()
+        headline, because, blocked = "", (), ()
         timelines = tuple(timeline for timeline in timelines if not timeline.is_condition)
     functions = _claim_functions(outcome, claim_result.name)
-    livelock = (
-        find_livelock(module, trace, loop.start, {*fields_read(functions)})
-        if loop is not None and module.has_bodies and explanation is None
-        else None
-    )
+    if loop is not None and module.has_bodies and explanation is None:
+        read = {*fields_read(functions)}
+        headline = headline or livelock_headline(module, trace, loop.start, read)
     context = trace_view.TraceContext(
         functions=functions,
         binding=violated.binding if explanation is None else (),
         timelines=timelines,
         violating_steps=tuple(violating_steps)
         or ((trace.depth,) if loop is None else tuple(_loop_steps(loop.start, trace))),
-        fields=headline.fields,
+        names_read=violated.names_read,
         loop=violated.loop_start,
         lost=violated.point_of_no_return,
         events=() if explanation is None else explanation.events,
         processes=() if explanation is None else tuple(value for _, value in violated.binding),
-        cycling=frozenset() if livelock is None else livelock.fields,
     )
     if loop is None:
         notes, length = (), phrases.trace_length_text(outcome, trace)
@@ -277,7 +274,7 @@ def _violation_view(
         is_violation=True,
         name=phrases.violation_title(claim_result),
         sentence=phrases.claim_description(outcome, claim_result),
-        headline=headline.text or ("" if livelock is None else livelock.text),
+        headline=headline,
         place=phrases.claim_location(outcome, claim_result),
         length=length if proof is None else phrases.steps_text(trace.depth),
         model=phrases.model_text(outcome) if proof is None else format_binding(proof.values),

@@ -130,7 +130,6 @@ class ActorInference:
         acting = filter(None, (step.thread for step in self.evidence))
         self._sorts = {x.value.type_name for x in acting if isinstance(x.value, Atom)}
         self._transfers = [x for x in transfers if x.is_taken and x.sent]
-        self._received = {x.element.place.collection for x in self._transfers}
         self._objects = {*self._communicating_objects()}
         self.names = self._objects | _declared_names(module)
         self._action_objects = _unanimous(
@@ -418,14 +417,6 @@ class ActorInference:
             keys[0] if is_inbox and _type(keys[0]) in self._sorts and keys[0] != sender else None,
         )
         return self.aliases.get(node, node)
-
-    def undelivered_recipient(self, element: Element, sender: Value) -> Value:
-        """Return the `recipient`, or else the only other node that a message names."""
-        named = {x for x in message_fields(element.value).values() if _type(x) in self._sorts}
-        is_known = element.place.collection in self._received
-        return _first(
-            self.recipient(element, sender), None if is_known else only_value(named - {sender})
-        )
 
     def _link(self, element: Element) -> tuple[Value, Value] | None:
         """Return the sender and recipient by convention, for a place with two keys of one type."""

@@ -20,7 +20,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.expr import FieldRead
 from modelcheck.ir.graph_search import depth_first
@@ -39,6 +39,8 @@ if TYPE_CHECKING:
     from modelcheck.semantics.trace import Trace
     from modelcheck.source.span import SourceFile
 
+_MAX_BRIEF_LENGTH: Final = 48
+
 
 @frozen(slots=True)
 class Read:
@@ -53,6 +55,11 @@ class Read:
     written: int
     overwritten: int | None
     is_key: bool
+
+    @property
+    def is_brief(self) -> bool:
+        """Whether it is short enough for the row of its step.  The panel has all reads."""
+        return len(self.text) <= _MAX_BRIEF_LENGTH
 
 
 def trace_reads(
@@ -79,6 +86,11 @@ def trace_reads(
         step, reads = trace.steps[number], list[Read]()
         is_fault = step.action is not None and module.action(step.action).fault
         resumed = module.acting_instance(step.action)
+        containers = {  # A record or a dict is shown by the parts of it that are read.
+            Location(location.field, location.path[:length])
+            for location in locations[number]
+            for length in range(len(location.path))
+        }
         for location in locations[number]:
             value, changes = history.value(location, number - 1), history.changes(location)
             if isinstance(value, Absent) and not module.has_bodies:
@@ -96,7 +108,8 @@ def trace_reads(
                 is_race = (location, written) in contested and not _is_message(location, value)
                 is_key = step.error is not None or is_input or (is_race and not is_fault)
             # Its own frame links a step to the earlier ones, but the user wrote no such read.
-            if resumed is None or location.field not in resumed.process.fields:
+            is_frame = resumed is not None and location.field in resumed.process.fields
+            if not is_frame and location not in containers:
                 reads.append(Read(location.describe(value), written, overwritten, is_key))
         result.append(tuple(reads))
     return result[::-1]
@@ -135,31 +148,6 @@ def unrelated_steps(
             relevant.update(write for write in history.changes(location) if write < number)
         seen |= reads
     return {*range(1, trace.depth)} - relevant
-
-
-def contended_fields(
-    module: Module,
-    trace: Trace,
-    locations: Sequence[Collection[Location]],
-    owners: Sequence[Hashable],
-) -> list[str]:
-    """Return the user's fields that one process writes and another accesses, the most read first.
-
-    The arguments are as for `trace_reads`.
-    """
-    readers: defaultdict[str, list[int]] = defaultdict(list)
-    for number, read in enumerate(locations):
-        for location in read:
-            readers[location.field].append(number)
-    generated = {name for process in module.processes for name in process.fields}
-    contended = (
-        name
-        for name, writers in _History(module, trace).field_changes.items()
-        if writers
-        and name not in generated
-        and len({owners[n] for n in writers + readers[name]}) > 1
-    )
-    return sorted(contended, key=lambda name: -len(readers[name]))
 
 
 def _is_datum(value: Value | Absent) -> bool:

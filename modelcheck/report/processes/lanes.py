@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.types import SetType, SortType
@@ -25,7 +26,8 @@ _FAULT_LABELS: Final = {"crashed": "crashed", "traitors": "traitor"}
 MAX_THREADS: Final = 8
 """Up to this many threads get a lane even if idle, and a column in the state table."""
 
-_MAX_HINTED_ACTIONS: Final = 3
+OTHERS: Final = "others"
+"""The heading of the lane for the steps without an actor."""
 
 NO_SORT: Final = ""
 """The sort name of actors that are declared by name only."""
@@ -42,6 +44,8 @@ class Lane:
     sort: str | None
     alias: str
     marks: tuple[tuple[str, int], ...]
+    down: tuple[int, ...] = ()
+    """The steps after which it is crashed."""
 
 
 def trace_participants(
@@ -103,17 +107,18 @@ def build_lanes(
     binding: Binding,
 ) -> tuple[Lane, ...]:
     """Return a lane per participant, plus a last one if some step has no actor."""
-    marks = list(_fault_labels(module, trace))
+    faults = _fault_steps(module, trace)
     process_lanes = tuple(
         Lane(
             participant.name,
             participant.type_name,
             ", ".join(name for name, value in binding if value == participant),
-            tuple((label, step) for process, label, step in marks if process == participant),
+            tuple((label, steps[0]) for label, steps in faults[participant].items()),
+            tuple(faults[participant].get("crashed", ())),
         )
         for participant in participants
     )
-    rest = Lane("others" if process_lanes else "steps", None, "", ())
+    rest = Lane(OTHERS if process_lanes else "steps", None, "", ())
     return (*process_lanes, rest) if None in actors[1:] else process_lanes
 
 
@@ -137,21 +142,19 @@ def lane_hint(module: Module, trace: Trace, actors: Sequence[Atom | None]) -> st
         return ""
     if not any(actors):
         return 'No step names its process. For lanes and messages, use @action(by="...").'
-    listed = ", ".join(names[:_MAX_HINTED_ACTIONS]) + (
-        ", ..." if len(names) > _MAX_HINTED_ACTIONS else ""
-    )
+    listed = ", ".join(names)
     return f'No lane for {listed}. To name who takes a step, use @action(by="...").'
 
 
-def _fault_labels(module: Module, trace: Trace) -> Iterator[tuple[Value, str, int]]:
-    """Yield each faulty process, its label, and the step at which it became faulty."""
+def _fault_steps(module: Module, trace: Trace) -> defaultdict[Value, dict[str, list[int]]]:
+    """Return the steps after which each process has each fault label."""
+    faults: defaultdict[Value, dict[str, list[int]]] = defaultdict(dict)
     for index, label, _ in fault_fields(module):
-        seen: set[Value] = set()
-        for number, step in enumerate(trace.steps):
-            members = None if step.state is None else step.state[index]
-            if isinstance(members, frozenset):
-                yield from ((process, label, number) for process in members - seen)
-                seen |= members
+        for number, state in enumerate(trace.states):
+            members = state[index]
+            for process in members if isinstance(members, frozenset) else ():
+                faults[process].setdefault(label, []).append(number)
+    return faults
 
 
 def fault_fields(module: Module) -> Iterator[tuple[int, str, SortType]]:

@@ -1,4 +1,4 @@
-"""Write a trace as a Mermaid sequence diagram."""
+"""Write a trace as a Mermaid sequence diagram, with the rows and the arrows of the HTML report."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes import lanes
 from modelcheck.report.processes.attribution import Attribution
 from modelcheck.report.processes.interaction import Interaction
-from modelcheck.report.processes.messages import Message
+from modelcheck.report.processes.messages import Message, drawn_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines
 from modelcheck.report.traces.record_display import readable_records
+from modelcheck.report.traces.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.semantics.trace import process_name
 from modelcheck.source.quoting import escape_controls
 
@@ -31,24 +32,25 @@ _STEP_WIDTH: Final = 32
 
 @readable_records
 def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
-    """Return the trace as a sequence diagram; an arrow is drawn where it arrives or is lost."""
+    """Return the trace as a sequence diagram; an arrow is drawn where its message ends."""
     module, trace = selected.module, selected.trace
     attribution = Attribution(StepAnalyser(module), trace)
     interaction, actors = Interaction(attribution), attribution.actors
-    participants, messages = interaction.participants, interaction.messages
-    columns = lanes.build_lanes(module, trace, actors, participants, selected.binding)
+    columns = lanes.build_lanes(module, trace, actors, interaction.participants, selected.binding)
     names = [column.name for column in columns] or ["steps"]
     rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
     if hint := lanes.lane_hint(module, trace, actors):
         rows.append(f"%% {hint}")
     arrows: defaultdict[int | None, list[str]] = defaultdict(list)
-    for message in messages:
+    for message in drawn_messages(interaction.messages):
         arrows[message.taken].append(_message_arrow(message))
-    for number, (step, actor) in enumerate(zip(trace.steps, actors, strict=True)):
+    described = step_rows(attribution, interaction)
+    for number, step in enumerate(trace.steps):
         if step.action is not None:
             rows += arrows[number]
-            lane = len(participants) if actor is None else participants.index(actor)
-            label = _wrap(step_text(module, number, step), _STEP_WIDTH)
+            lane = interaction.lane(number)
+            lines = [step_text(module, number, step), *_row_lines(described[number])]
+            label = "<br/>".join(_wrap(line, _STEP_WIDTH) for line in lines)
             rows.append(f"Note over p{lane}: {label}")
             rows += [f"Note over p{lane}: {_escape(x)}" for x in exception_lines(module, step)]
         for event in step.events or ():
@@ -69,7 +71,8 @@ def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     if selected.loop is not None:
         stutters = _note_over_all_lanes(names, "the last state stutters forever")
         rows.append("end" if selected.loop < trace.depth else stutters)
-    rows += arrows[None]
+    if interaction.in_flight:
+        rows.append(_note_over_all_lanes(names, f"{interaction.in_flight} still in flight"))
     rows.append(_note_over_all_lanes(names, f"{selected.status}: {selected.sentence}"))
     return _diagram_source(title or selected.title, rows)
 
@@ -95,15 +98,19 @@ def _diagram_source(title: str, rows: Sequence[str]) -> str:
     )
 
 
+def _row_lines(row: StepRow) -> list[str]:
+    """Return a step's changes and what it sends.  The arrows have what it receives."""
+    lines = [str(change) for change in row.changes[:MAX_CHANGES]]
+    if len(row.changes) > MAX_CHANGES:
+        lines.append(f"and {len(row.changes) - MAX_CHANGES} more")
+    return [*lines, *row.sent]
+
+
 def _message_arrow(message: Message) -> str:
     """Return a message's arrow, labeled with the sending step because it may be overtaken."""
     if message.sent == message.taken:
         return f"p{message.source}-)p{message.target}: {_wrap(message.what)}"
-    line, end = "-)", ""
-    if message.taken is None:
-        line, end = "--)", ", still in flight"
-    elif message.is_lost:
-        line, end = "-x", ", lost"
+    line, end = ("-x", ", discarded") if message.is_lost else ("-)", "")
     when = f"(sent in step {message.sent}{end})"
     separator = " " if len(message.what) + len(when) < _WIDTH else "<br/>"
     return f"p{message.source}{line}p{message.target}: {_wrap(message.what)}{separator}{when}"

@@ -132,7 +132,7 @@ function swap(fragments) {
 function revealSelectedStep() {
   const column = document.querySelector(".history"), row = column?.querySelector("li.on");
   if (!row) return;
-  const outer = column.getBoundingClientRect(), inner = row.getBoundingClientRect(), margin = 1.5 * inner.height;
+  const outer = column.getBoundingClientRect(), inner = row.getBoundingClientRect(), margin = 60;
   column.scrollTop += Math.max(0, inner.bottom + margin - outer.bottom) + Math.min(0, inner.top - margin - outer.top);
 }
 

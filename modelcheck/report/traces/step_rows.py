@@ -1,0 +1,175 @@
+"""Describe each step of a sequence diagram in words: its messages, and every change that it makes.
+
+The changes are those of the text trace.  A change to a network is replaced only by words that say
+all of it, so a missing arrow loses no information:
+
+    receives PREPARE, Block1 from Validator2
+    phase: PREPARED → COMMITTED                  `cores[Validator4].phase`, in Validator4's lane
+    sends COMMIT, Block1 to Validator3, Validator5
+    discards 4 messages
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+from modelcheck.ir.values import format_value
+from modelcheck.report.processes.lanes import NO_SORT
+from modelcheck.report.step_table import arrival_text
+from modelcheck.report.traces.events import visible_changes
+from modelcheck.report.traces.state_diff import StateChange, merge_alike
+from modelcheck.semantics.threads import Thread
+from modelcheck.source.frozen import frozen
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Iterator
+
+    from modelcheck.report.processes.attribution import Attribution
+    from modelcheck.report.processes.interaction import Interaction
+
+MAX_CHANGES: Final = 8
+"""After this many changes, a row says how many more there are."""
+
+_STRING: Final = r'"(?:[^"\\]|\\.)*"'
+_STRING_OR_ARROW: Final = re.compile(rf"({_STRING})| -> ")
+_ATTRIBUTE: Final = re.compile(rf"{_STRING}|\.(\w+)")
+
+
+@frozen(slots=True)
+class Change:
+    """What happens at a `place`, or a remark without one.
+
+    The place is in the spec's `field`, and there in the `attribute` of a record, if any.
+    """
+
+    place: str
+    text: str
+    field: str = ""
+    attribute: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.place}: {self.text}" if self.place else self.text
+
+
+@frozen(slots=True)
+class StepRow:
+    """The messages that a step has `received`, its `changes`, and what it has `sent` or dropped."""
+
+    received: tuple[str, ...] = ()
+    changes: tuple[Change, ...] = ()
+    sent: tuple[str, ...] = ()
+
+
+def step_rows(attribution: Attribution, interaction: Interaction) -> list[StepRow]:
+    """Return a row for each step of a trace; that of the initial state is empty."""
+    module, steps = attribution.module, attribution.trace.steps
+    diffs = [
+        [*_changes(attribution, interaction, number, visible_changes(module, before, step))]
+        for number, (before, step) in enumerate(pairwise(steps), 1)
+    ]
+    # Without its field, `nodes[1].term` must not look like `term`, nor like `clients[1].term`.
+    attributes = {(change.field, change.attribute) for diff in diffs for change in diff}
+    uses = Counter([*module.field_names(), *(attribute for _, attribute in attributes)])
+    ambiguous = {name for name, count in uses.items() if count > 1}
+    rows = [StepRow()]
+    for number, diff in enumerate(diffs, 1):
+        own_paths = _own_paths(attribution, number)
+        changes = (_shorten(change, own_paths.get(change.field), ambiguous) for change in diff)
+        rows.append(
+            StepRow(
+                tuple(_receipt_lines(interaction, number)),
+                tuple(changes),
+                (*_sending_lines(interaction, number), *_discard_lines(interaction, number)),
+            )
+        )
+    return rows
+
+
+def _changes(
+    attribution: Attribution, interaction: Interaction, number: int, diff: Iterable[StateChange]
+) -> Iterator[Change]:
+    """Yield the changes of a step that its messages do not describe."""
+    module, step = attribution.module, attribution.trace.steps[number]
+    resumed = module.acting_instance(step.action, step.arguments)
+    unsaid = [
+        change
+        for change in diff
+        if not interaction.is_shown_by_messages(number, change.place)
+        and not (resumed and change.place == resumed.name)
+    ]
+    for change in merge_alike(unsaid):
+        path = f"{change.place}."
+        fields = (
+            name for name in module.field_names() if path.startswith((f"{name}.", f"{name}["))
+        )
+        field = max(fields, key=len, default="")
+        attribute = next(filter(None, _ATTRIBUTE.findall(change.place.removeprefix(field))), "")
+        yield Change(change.place, ", ".join(map(_edit_text, change.edits)), field, attribute)
+    if arrival := arrival_text(module, step):  # in place of the change to its own frame
+        yield Change("", arrival)
+
+
+def _edit_text(edit: str) -> str:
+    """Return `old → new` for a new value, and `+ key: value` for a new entry."""
+    separator = ": " if edit.startswith("+ ") else " → "
+    return _STRING_OR_ARROW.sub(lambda match: match[1] or separator, edit)
+
+
+def _own_paths(attribution: Attribution, number: int) -> dict[str, str]:
+    """Return the part of each field that belongs to the node in whose lane a step is."""
+    actor, threads = attribution.actors[number], attribution.threads
+    if actor is None:
+        return {}
+    node = attribution.inference.ends[number].actor if actor.type_name == NO_SORT else actor
+    paths: dict[str, str] = {}
+    for field in attribution.module.field_names():
+        kind = threads.indexing_kind(field)
+        owner = attribution.names.columns.get(field, {}).get(node)
+        if node == actor or actor.name == (owner or (kind and threads.format(Thread(kind, node)))):
+            paths[field] = f"{field}[{format_value(node)}]"
+        elif actor.name == attribution.inference.aliases.get(field, field):
+            paths[field] = field
+    return paths
+
+
+def _shorten(change: Change, own_path: str | None, ambiguous: Collection[str]) -> Change:
+    """Leave out of a change's place what its lane says."""
+    if own_path is None or not f"{change.place}.".startswith(f"{own_path}."):
+        return change
+    rest = change.place.removeprefix(own_path)
+    place = rest[1:] if rest and change.attribute not in ambiguous else change.field + rest
+    return Change(place, change.text, change.field, change.attribute)
+
+
+def _receipt_lines(interaction: Interaction, number: int) -> Iterator[str]:
+    """Yield the messages that a step takes from the state, unless they are its arguments."""
+    arguments = interaction.argument_texts(number)
+    sources: dict[str, list[str]] = {}
+    for message in interaction.ending[number]:
+        if not message.is_lost and message.sent != number and message.what not in arguments:
+            sources.setdefault(message.what, []).append(interaction.lane_name(message.source))
+    for what, names in sources.items():
+        yield f"receives {what} from {', '.join(names)}"
+
+
+def _sending_lines(interaction: Interaction, number: int) -> Iterator[str]:
+    targets: dict[tuple[str, int], list[str]] = {}
+    for message in sorted(interaction.sending[number], key=lambda message: message.target):
+        name = interaction.lane_name(message.target)
+        targets.setdefault((message.what, message.source), []).append(name)
+    for (what, source), names in targets.items():
+        is_own = source == interaction.lane(number)
+        origin = "" if is_own else f" from {interaction.lane_name(source)}"
+        yield f"sends {what}{origin} to {', '.join(names)}"
+
+
+def _discard_lines(interaction: Interaction, number: int) -> Iterator[str]:
+    lost = [message for message in interaction.ending[number] if message.is_lost]
+    if len(lost) > 1:
+        yield f"discards {len(lost)} messages"
+    elif lost:
+        source, target = map(interaction.lane_name, (lost[0].source, lost[0].target))
+        yield f"discards {lost[0].what} from {source} to {target}"
