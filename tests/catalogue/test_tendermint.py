@@ -57,6 +57,7 @@ def test_the_report_of_the_livelock_shows_two_locks_renewed_in_turn() -> None:
     first, second = (each for each in cycle if each.action == "lock_with_faulty_help")
     assert first.lane != second.lane
     assert {first.arguments, second.arguments} == {"A", "B"}
-    assert all(each.key_changes[0].startswith("locked = ") for each in (first, second))
-    proposals = [each for each in cycle if each.action == "propose"]
-    assert [each.key_changes[1].partition(" + ")[0] for each in proposals] == ["rejected_by"] * 3
+    assert all("locked" in [x.place for x in each.row.changes] for each in (first, second))
+    proposals = [each.row.changes for each in cycle if each.action == "propose"]
+    rejections = [x.text[0] for changes in proposals for x in changes if x.field == "rejected_by"]
+    assert rejections == ["+"] * 3

@@ -382,7 +382,7 @@ class ActorInference:
         """Return the node that sends the messages of a step, which may change several nodes."""
         owners = {key for table, key in step.overwritten if table in self.tables}
         # An object that never acts alone is only the data of the node that changes it.
-        objects = step.objects & (self._objects if step.declared else self._acting)
+        objects = step.objects & self._acting
         owners = (owners | objects) - {None}
         owners = {self.aliases.get(owner, owner) for owner in owners}
         if owners <= {actor}:

@@ -17,6 +17,7 @@ Source: Korel and Laski, "Dynamic program slicing", 1988.
 
 from __future__ import annotations
 
+import dataclasses
 from bisect import bisect_left
 from collections import defaultdict
 from functools import cache
@@ -55,11 +56,8 @@ class Read:
     written: int
     overwritten: int | None
     is_key: bool
-
-    @property
-    def is_brief(self) -> bool:
-        """Whether it is short enough for the row of its step.  The panel has all reads."""
-        return len(self.text) <= _MAX_BRIEF_LENGTH
+    is_brief: bool = dataclasses.field(default=True, compare=False)
+    """Whether the row of its step may have it: it is short, and no record.  The panel has all."""
 
 
 def trace_reads(
@@ -110,7 +108,9 @@ def trace_reads(
             # Its own frame links a step to the earlier ones, but the user wrote no such read.
             is_frame = resumed is not None and location.field in resumed.process.fields
             if not is_frame and location not in containers:
-                reads.append(Read(location.describe(value), written, overwritten, is_key))
+                text = location.describe(value)
+                is_brief = len(text) <= _MAX_BRIEF_LENGTH and not isinstance(value, Record)
+                reads.append(Read(text, written, overwritten, is_key, is_brief))
         result.append(tuple(reads))
     return result[::-1]
 

@@ -321,7 +321,10 @@ def _has_effect(changes: Changes) -> bool:
 
 
 def _is_same_message(old: Element, new: Element) -> bool:
-    """Return whether a message has only moved on its way, or one of its numbers has changed."""
+    """Return whether a message has only moved on its way, or one of its numbers has changed.
+
+    A record in which a `None` is filled in, such as a row that gets locked, is the same too.
+    """
     before, after = message_fields(old.value), message_fields(new.value)
     if old.value == new.value:
         return named_recipient(after) is not None
@@ -329,6 +332,6 @@ def _is_same_message(old: Element, new: Element) -> bool:
     return (
         old.place == new.place
         and before.keys() == after.keys()
-        and [type(after[name]) for name in differing] == [int]
+        and [type(after[name]) is int or before[name] is None for name in differing] == [True]
         and all(end(before) == end(after) for end in (named_sender, named_recipient))
     )

@@ -13,10 +13,10 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from itertools import pairwise
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.ir.values import format_value
+from modelcheck.ir.values import Value, format_value
 from modelcheck.report.processes.lanes import NO_SORT
 from modelcheck.report.step_table import arrival_text
 from modelcheck.report.traces.events import visible_changes
@@ -25,10 +25,11 @@ from modelcheck.semantics.threads import Thread
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     from modelcheck.report.processes.attribution import Attribution
     from modelcheck.report.processes.interaction import Interaction
+    from modelcheck.report.processes.messages import Message
 
 MAX_CHANGES: Final = 8
 """After this many changes, a row says how many more there are."""
@@ -42,13 +43,13 @@ _ATTRIBUTE: Final = re.compile(rf"{_STRING}|\.(\w+)")
 class Change:
     """What happens at a `place`, or a remark without one.
 
-    The place is in the spec's `field`, and there in the `attribute` of a record, if any.
+    The place is in the spec's `field`, and its path selects these `attributes` of records.
     """
 
     place: str
     text: str
     field: str = ""
-    attribute: str = ""
+    attributes: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         return f"{self.place}: {self.text}" if self.place else self.text
@@ -65,51 +66,50 @@ class StepRow:
 
 def step_rows(attribution: Attribution, interaction: Interaction) -> list[StepRow]:
     """Return a row for each step of a trace; that of the initial state is empty."""
-    module, steps = attribution.module, attribution.trace.steps
-    diffs = [
-        [*_changes(attribution, interaction, number, visible_changes(module, before, step))]
-        for number, (before, step) in enumerate(pairwise(steps), 1)
-    ]
+    numbers = range(1, len(attribution.trace.steps))
+    rows = [_row(attribution, interaction, number) for number in numbers]
     # Without its field, `nodes[1].term` must not look like `term`, nor like `clients[1].term`.
-    attributes = {(change.field, change.attribute) for diff in diffs for change in diff}
-    uses = Counter([*module.field_names(), *(attribute for _, attribute in attributes)])
-    ambiguous = {name for name, count in uses.items() if count > 1}
-    rows = [StepRow()]
-    for number, diff in enumerate(diffs, 1):
+    heads = {(x.field, name) for row in rows for x in row.changes for name in x.attributes[:1]}
+    uses = Counter([*attribution.module.field_names(), *(name for _, name in heads)])
+    shortened = [StepRow()]
+    for number, row in zip(numbers, rows, strict=True):
         own_paths = _own_paths(attribution, number)
-        changes = (_shorten(change, own_paths.get(change.field), ambiguous) for change in diff)
-        rows.append(
-            StepRow(
-                tuple(_receipt_lines(interaction, number)),
-                tuple(changes),
-                (*_sending_lines(interaction, number), *_discard_lines(interaction, number)),
-            )
-        )
-    return rows
+        changes = (_shorten(change, own_paths.get(change.field), uses) for change in row.changes)
+        shortened.append(replace(row, changes=tuple(changes)))
+    return shortened
 
 
-def _changes(
-    attribution: Attribution, interaction: Interaction, number: int, diff: Iterable[StateChange]
-) -> Iterator[Change]:
-    """Yield the changes of a step that its messages do not describe."""
-    module, step = attribution.module, attribution.trace.steps[number]
+def _row(attribution: Attribution, interaction: Interaction, number: int) -> StepRow:
+    module = attribution.module
+    before, step = attribution.trace.steps[number - 1 : number + 1]
     resumed = module.acting_instance(step.action, step.arguments)
-    unsaid = [
-        change
-        for change in diff
-        if not interaction.is_shown_by_messages(number, change.place)
-        and not (resumed and change.place == resumed.name)
-    ]
-    for change in merge_alike(unsaid):
-        path = f"{change.place}."
-        fields = (
-            name for name in module.field_names() if path.startswith((f"{name}.", f"{name}["))
-        )
-        field = max(fields, key=len, default="")
-        attribute = next(filter(None, _ATTRIBUTE.findall(change.place.removeprefix(field))), "")
-        yield Change(change.place, ", ".join(map(_edit_text, change.edits)), field, attribute)
-    if arrival := arrival_text(module, step):  # in place of the change to its own frame
-        yield Change("", arrival)
+    plain: list[StateChange] = []
+    mail: set[Value] = set()
+    for change in visible_changes(module, before, step):
+        if messages := interaction.mail_at(number, change.place):
+            mail |= messages
+        elif resumed is None or change.place != resumed.name:
+            plain.append(change)
+    changes = [_change(module.field_names(), change) for change in merge_alike(plain)]
+    if arrival := arrival_text(module, step, before):  # in place of the change to its own frame
+        changes.append(Change("", arrival))
+    # What a plain change shows is not said again, since the words might say only a part of it.
+    removed = {element.value for element in attribution.changes[number].removed} - mail
+    ending = [message for message in interaction.ending[number] if message.value not in removed]
+    sending = [message for message in interaction.sending[number] if message.value in mail]
+    return StepRow(
+        tuple(_receipt_lines(interaction, number, ending)),
+        tuple(changes),
+        (*_sending_lines(interaction, number, sending), *_discard_lines(interaction, ending)),
+    )
+
+
+def _change(fields: Iterable[str], change: StateChange) -> Change:
+    path = f"{change.place}."
+    owners = (name for name in fields if path.startswith((f"{name}.", f"{name}[")))
+    field = max(owners, key=len, default="")
+    attributes = filter(None, _ATTRIBUTE.findall(change.place.removeprefix(field)))
+    return Change(change.place, ", ".join(map(_edit_text, change.edits)), field, tuple(attributes))
 
 
 def _edit_text(edit: str) -> str:
@@ -135,29 +135,33 @@ def _own_paths(attribution: Attribution, number: int) -> dict[str, str]:
     return paths
 
 
-def _shorten(change: Change, own_path: str | None, ambiguous: Collection[str]) -> Change:
+def _shorten(change: Change, own_path: str | None, uses: Counter[str]) -> Change:
     """Leave out of a change's place what its lane says."""
     if own_path is None or not f"{change.place}.".startswith(f"{own_path}."):
         return change
     rest = change.place.removeprefix(own_path)
-    place = rest[1:] if rest and change.attribute not in ambiguous else change.field + rest
-    return Change(place, change.text, change.field, change.attribute)
+    is_unique = rest and uses["".join(change.attributes[:1])] == 1
+    return replace(change, place=rest[1:] if is_unique else change.field + rest)
 
 
-def _receipt_lines(interaction: Interaction, number: int) -> Iterator[str]:
+def _receipt_lines(
+    interaction: Interaction, number: int, ending: Iterable[Message]
+) -> Iterator[str]:
     """Yield the messages that a step takes from the state, unless they are its arguments."""
     arguments = interaction.argument_texts(number)
     sources: dict[str, list[str]] = {}
-    for message in interaction.ending[number]:
+    for message in ending:
         if not message.is_lost and message.sent != number and message.what not in arguments:
             sources.setdefault(message.what, []).append(interaction.lane_name(message.source))
     for what, names in sources.items():
         yield f"receives {what} from {', '.join(names)}"
 
 
-def _sending_lines(interaction: Interaction, number: int) -> Iterator[str]:
+def _sending_lines(
+    interaction: Interaction, number: int, sending: Iterable[Message]
+) -> Iterator[str]:
     targets: dict[tuple[str, int], list[str]] = {}
-    for message in sorted(interaction.sending[number], key=lambda message: message.target):
+    for message in sorted(sending, key=lambda message: message.target):
         name = interaction.lane_name(message.target)
         targets.setdefault((message.what, message.source), []).append(name)
     for (what, source), names in targets.items():
@@ -166,8 +170,8 @@ def _sending_lines(interaction: Interaction, number: int) -> Iterator[str]:
         yield f"sends {what}{origin} to {', '.join(names)}"
 
 
-def _discard_lines(interaction: Interaction, number: int) -> Iterator[str]:
-    lost = [message for message in interaction.ending[number] if message.is_lost]
+def _discard_lines(interaction: Interaction, ending: Iterable[Message]) -> Iterator[str]:
+    lost = [message for message in ending if message.is_lost]
     if len(lost) > 1:
         yield f"discards {len(lost)} messages"
     elif lost:

@@ -85,9 +85,8 @@ def test_the_diagram_labels_the_writes_on_which_processes_race(field: str) -> No
     keys = ["inspect(1)", "inspect(2)", "unlink(1)", "create(1)", "unlink(2)", "create(2)"]
     trace = stepper.follow(["init", *(f"run_{key}" for key in keys)]).position.trace
     view = plain_trace_view(stepper.module, stepper.spec.loaded.sources, trace)
-    assert [step.key_changes for step in view.steps[3:]] == [
-        (f"lock = {value}",) for value in (None, 1, None, 2)
-    ]
+    changes = [[x.text for x in step.row.changes if x.place == "lock"] for step in view.steps[3:]]
+    assert changes == [["0 → None"], ["None → 1"], ["1 → None"], ["None → 2"]]
 
 
 def test_a_trace_has_no_loop_slot_or_hidden_local(output_of: Command) -> None:

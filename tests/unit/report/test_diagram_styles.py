@@ -952,6 +952,6 @@ def test_a_change_that_the_claim_reads_has_either_an_arrow_or_a_label():
         claims=tuple(claim.function for claim in stepper.module.invariants()),
     )
     assert [(message.sent, message.taken) for message in view.messages] == [(1, 2)]
-    labels = [" ".join(step.other_changes) for step in view.steps[1:]]
+    labels = [" ".join(map(str, step.key_changes)) for step in view.steps[1:]]
     assert ["waiters" in label for label in labels] == [False, False, True, True]
     assert not any("net" in label for label in labels)

@@ -8,14 +8,8 @@ from threading import Event
 import pytest
 
 from modelcheck.commands.check.command import check
-from modelcheck.report.html.sequence_diagram import (
-    drop_idle_lanes,
-    layout_diagram,
-    step_y,
-    truncate_label,
-)
+from modelcheck.report.html.sequence_diagram import drop_idle_lanes
 from modelcheck.report.html.spec_view import build_spec_view
-from modelcheck.report.html.trace_view import footer_rows
 from modelcheck.report.html.view_model import (
     ClaimTimeline,
     SpecView,
@@ -26,6 +20,7 @@ from modelcheck.report.html.view_model import (
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.traces.step_rows import StepRow
 from modelcheck.runner.request import CheckRequest, Presentation
 
 HEAD = '''"""A spec for the page."""
@@ -349,19 +344,19 @@ def test_a_message_on_a_link_is_delivered_lost_or_pending(views: ViewBuilder) ->
 
 
 @pytest.mark.thorough
-def test_relevant_steps_are_marked_and_their_incoming_messages_highlighted(
+def test_the_changes_that_the_claim_reads_are_marked(
     views: ViewBuilder,
 ) -> None:
     finding = views.finding(CRASH)
     assert "True in `heard`" in finding.headline or "False in `heard`" in finding.headline
     run = finding.trace
     assert run is not None
-    assert [each.key_changes for each in run.steps] == [(), (), ("heard = True",), ()]
-    arrows = layout_diagram(run).arrows
-    assert {step: each.text for step, each in layout_diagram(run).step_labels.items()} == {
-        2: "heard = True"
-    }
-    assert [each.is_relevant for each in arrows] == [True, False, False]
+    assert [[*map(str, each.key_changes)] for each in run.steps] == [
+        [],
+        [],
+        ["heard: False → True"],
+        ["faults.crashed: + Node1"],
+    ]
 
 
 @pytest.mark.thorough
@@ -369,6 +364,7 @@ def test_a_lane_shows_its_crash_and_its_name_in_the_claim(views: ViewBuilder) ->
     run = views.run(CRASH)
     assert [each.name for each in run.lanes] == ["Node1", "Node2", "Node3"]
     assert [each.marks for each in run.lanes if each.marks] == [(("crashed", 3),)]
+    assert [each.down for each in run.lanes] == [(3,), (), ()]
     assert sorted(each.alias for each in run.lanes if each.alias) == ["a", "b"]
 
 
@@ -538,9 +534,6 @@ def test_the_state_has_a_cell_for_each_process(views: ViewBuilder) -> None:
     names = [each.name for each in run.lanes]
     assert [name for name, _ in entries] == names
     assert sorted(cell for _, cell in entries) == ["False", "False", "True"]
-    (foot,) = [each for each in footer_rows(run) if each.name == "heard"]
-    assert foot.values == tuple(cell for _, cell in entries)
-    assert foot.differs
 
 
 @pytest.mark.thorough
@@ -626,47 +619,13 @@ def test_cover_witnesses_are_shown_if_nothing_is_violated(views: ViewBuilder) ->
 
 def test_with_many_processes_only_the_active_ones_have_a_lane() -> None:
     lanes = tuple(Lane(f"Node{number}", "Node", "", ()) for number in range(12))
-    moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 3, 9))
+    moments = tuple(StepView(lane, "act", "", "", StepRow(), (), ()) for lane in (None, 3, 9))
     message = Message("NEWS", source=3, target=9, sent=1, taken=2)
     view = drop_idle_lanes(TraceView(lanes, moments, (message,), (), (), (), ()))
     assert [each.name for each in view.lanes] == ["Node3", "Node9"]
     assert len(view.idle) == 10
     assert [each.lane for each in view.steps] == [None, 0, 1]
     assert [(each.source, each.target) for each in view.messages] == [(0, 1)]
-
-
-def test_a_truncated_label_keeps_its_distinguishing_part() -> None:
-    one, two = (f"Proposal(Message1, Priority({n}, Receiver{n}))" for n in (1, 2))
-    assert truncate_label(one, [one, two], 28) == "…Priority(1, Receiver1))"
-    assert truncate_label(one, [one, two], 8) == "…1, Rec…"
-    assert truncate_label(one, [one], 28) == "Proposal(Message1, Priority…"
-    assert truncate_label(one, [one, two], 42) == one
-
-
-def test_a_chip_is_placed_where_it_hides_no_message() -> None:
-    lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2"))
-    marks: tuple[tuple[str, ...], ...] = ((), ("heard = NEWS",), ())
-    moments = tuple(
-        StepView(lane, "act", "", "", each, (), (), ())
-        for lane, each in zip((None, 0, 1), marks, strict=True)
-    )
-    message = Message("NEWS", source=0, target=1, sent=1, taken=2)
-    below, above = (
-        layout_diagram(TraceView(lanes, moments, sent, (), (), (), ())).step_labels[1]
-        for sent in ((), (message,))
-    )
-    assert below.y > 0 > above.y + 17
-
-
-def test_an_arrow_bends_around_the_steps_of_other_lanes() -> None:
-    lanes = tuple(Lane(name, "Node", "", ()) for name in ("Node1", "Node2", "Node3"))
-    moments = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, 0, 1, 2))
-    message = Message("NEWS", source=0, target=2, sent=1, taken=3)
-    (arrow,) = layout_diagram(TraceView(lanes, moments, (message,), (), (), (), ())).arrows
-    first, aside, last = arrow.points
-    assert (first[1], last[1]) == (step_y(1), step_y(3))
-    assert aside[0] == 50
-    assert abs(aside[1] - step_y(2)) > 10
 
 
 LIVELOCK = '''
@@ -715,9 +674,9 @@ def test_a_livelock_shows_what_changes_and_what_stays_disabled(views: ViewBuilde
         "The loop never enables `announce`, and repeats the fault `mishear` (step 2)."
     )
     assert finding.trace is not None
-    assert [each.key_changes for each in finding.trace.steps[1:]] == [
-        ("leader = Node1",),
-        ("objecting + Node2",),
-        (),  # Both fields are reset.
+    assert [[*map(str, each.row.changes)] for each in finding.trace.steps[1:]] == [
+        ["leader: None → Node1"],
+        ["objecting: + Node2"],
+        ["leader: Node1 → None", "objecting: - Node2"],
     ]
     assert finding.trace.messages == ()

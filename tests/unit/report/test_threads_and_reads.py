@@ -2,24 +2,24 @@
 
 from __future__ import annotations
 
-from itertools import combinations
 from pathlib import Path
 
 import pytest
 
 from modelcheck.commands.check.command import check
 from modelcheck.explorer.stepper import load_stepper
-from modelcheck.ir.values import Record, Value, make_tuple_value
-from modelcheck.report.html.sequence_diagram import layout_diagram, step_read_label
+from modelcheck.ir.values import Atom, Record, Value, make_tuple_value
+from modelcheck.report.html.sequence_diagram import arrow_labels
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import StepView, TraceView
 from modelcheck.report.processes.data_flow import Read
-from modelcheck.report.processes.envelopes import message_contents, short_labels
+from modelcheck.report.processes.envelopes import message_contents, without_wrapper
 from modelcheck.report.processes.lanes import Lane
-from modelcheck.report.processes.messages import Message
+from modelcheck.report.processes.messages import Message, drawn_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.results.outcome import Outcome
+from modelcheck.report.traces.step_rows import StepRow
 from modelcheck.runner.request import CheckRequest
 
 HEAD = """
@@ -76,6 +76,10 @@ NOT_COMPILED = """
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
+
+
+def key_reads(step: StepView) -> list[str]:
+    return [read.text for read in step.reads if read.is_key and read.is_brief]
 
 
 def view_after(spec: str, *keys: str) -> TraceView:
@@ -168,11 +172,11 @@ def test_a_lost_update_shows_that_both_threads_read_the_same_value(extra: str) -
     assert outcome.module.has_bodies == (not extra)
     view = build_spec_view(outcome, "").findings[0].trace
     assert view is not None
-    assert [(x.lane, x.action, x.arguments, step_read_label(x)) for x in view.steps[1:]] == [
-        (0, "load", "", "read counter = 0"),
-        (1, "load", "", "read counter = 0"),
-        (0, "store", "", ""),
-        (1, "store", "", "read seen[1] = 0"),
+    assert [(x.lane, x.action, x.arguments, key_reads(x)) for x in view.steps[1:]] == [
+        (0, "load", "", ["counter = 0"]),
+        (1, "load", "", ["counter = 0"]),
+        (0, "store", "", []),
+        (1, "store", "", ["seen[1] = 0"]),
     ]
     assert Read("counter = 0", written=0, overwritten=3, is_key=True) in view.steps[2].reads
     assert Read("seen[1] = 0", written=2, overwritten=None, is_key=True) in view.steps[4].reads
@@ -202,7 +206,7 @@ def test_a_step_reads_only_what_it_evaluates_of_the_state_before(
 def test_a_step_that_raises_shows_what_it_read() -> None:
     view = view_after(spec_with("go(self, t: Two): self.a[0] = 1 // self.n"), "go(1)")
     assert view.violating_steps == (1,)
-    assert step_read_label(view.steps[1]) == "read n = 0"
+    assert key_reads(view.steps[1]) == ["n = 0"]
 
 
 def test_a_list_that_threads_do_not_own_has_no_column_for_them() -> None:
@@ -262,28 +266,30 @@ def test_an_analyser_that_has_seen_other_traces_gives_the_same_view() -> None:
 
 def diagram_of(messages: list[Message], actors: list[int], count: int = 3) -> TraceView:
     lanes = tuple(Lane(f"Node{number}", "Node", "", ()) for number in range(count))
-    steps = tuple(StepView(lane, "act", "", "", (), (), (), ()) for lane in (None, *actors))
+    steps = tuple(StepView(lane, "act", "", "", StepRow(), (), ()) for lane in (None, *actors))
     return TraceView(lanes, steps, tuple(messages), (), (), (), ())
 
 
-def test_crossing_arrows_have_labels_that_do_not_overlap() -> None:
-    messages = [Message("Ask", 0, 2, 1, 4), Message("Tell", 2, 0, 2, 3)]
-    labels = layout_diagram(diagram_of(messages, [0, 2, 0, 2])).arrow_labels
-    assert [each.is_shown for each in labels.values()] == [True, True]
-    for one, other in combinations(labels.values(), 2):
-        assert abs(one.y - other.y) >= 12 or abs(one.x - other.x) >= 10
+def test_a_label_is_in_the_row_where_its_arrow_ends() -> None:
+    messages = [Message("Ask(1)", 0, 2, 1, 4, label="Ask"), Message("No", 2, 0, 2, 3, label="No")]
+    labels = arrow_labels(diagram_of(messages, [0, 2, 0, 2]))
+    assert {step: (each.text, each.is_left) for step, each in labels.items()} == {
+        3: ("No", False),
+        4: ("Ask", True),
+    }
 
 
-def test_a_crowded_multicast_has_one_label() -> None:
-    messages = [Message(f"Announcement({n})", 0, n, 1, 2, label="Announcement") for n in (1, 2)]
-    labels = layout_diagram(diagram_of(messages, [0, 1], count=8)).arrow_labels
-    assert [each.is_shown for each in labels.values()] == [True, False]
-
-
-def test_arrows_that_coincide_share_a_label() -> None:
+def test_arrows_that_end_in_one_step_share_a_label() -> None:
     messages = [Message(f"Announcement({n})", 0, 1, 1, 2, label="Announcement") for n in range(3)]
-    labels = layout_diagram(diagram_of(messages, [0, 1])).arrow_labels
-    assert [each.text for each in labels.values()] == ["Announcement +2"]
+    labels = arrow_labels(diagram_of(messages, [0, 1]))
+    assert [each.text for each in labels.values()] == ["Announcement"]
+
+
+def test_only_receipts_and_the_only_loss_of_a_step_are_drawn() -> None:
+    received, lost = Message("A", 0, 1, 1, 2), Message("B", 0, 1, 1, 3, is_lost=True)
+    discarded = [Message(what, 0, 1, 1, 4, is_lost=True) for what in "CD"]
+    in_flight = Message("E", 0, 1, 1, None)
+    assert drawn_messages([received, lost, *discarded, in_flight]) == [received, lost]
 
 
 def record(type_name: str, **fields: Value) -> Record:
@@ -291,19 +297,19 @@ def record(type_name: str, **fields: Value) -> Record:
 
 
 @pytest.mark.parametrize(
-    ("messages", "labels"),
+    ("message", "kind", "text"),
     [
-        ([record("Ack", number=1)], ["Ack(1)"]),
-        ([record("Vote", term=1, granted=True)], ["Vote(term=1, granted=True)"]),
-        ([record("Message", kind="ping", src=0, dst=1)], ["ping"]),
-        ([make_tuple_value(("prepare", 1))], ["prepare(1)"]),
-        (
-            [record("AppendEntries", term=1, previous=0, commit=n) for n in (0, 1)],
-            ["AppendEntries commit=0 term=1", "AppendEntries commit=1 term=1"],
-        ),
+        (record("Ack", number=1), "Ack", "Ack(1)"),
+        (record("Vote", term=1, granted=True), "Vote", "Vote(term=1, granted=True)"),
+        (record("Message", kind="ping", src=0, dst=1), "ping", "ping"),
+        (make_tuple_value(("prepare", 1)), "prepare", "prepare(1)"),
+        (record("Message", code=Atom("Code", "COMMIT", 0), term=1), "COMMIT", "COMMIT, term=1"),
+        (record("Message", about=Atom("Node", "Node1", 0)), "Message", "Message(Node1)"),
+        (record("Message", term=1), "Message", "Message(1)"),
     ],
 )
-def test_an_arrow_has_the_kind_and_first_the_values_that_differ(
-    messages: list[Record], labels: list[str]
+def test_a_message_has_a_kind_for_its_arrow_and_a_text_for_its_row(
+    message: Record, kind: str, text: str
 ) -> None:
-    assert short_labels([message_contents(x, ("src", "dst"), {}) for x in messages]) == labels
+    contents = without_wrapper(message_contents(message, ("src", "dst"), {}), sorts={"Node"})
+    assert (contents.kind, contents.text) == (kind, text)
