@@ -201,10 +201,10 @@ def test_the_focus_stays_among_the_steps_while_keys_take_and_undo_them(isis: Exp
     assert len(isis.actions) == 3
     assert isis.tab.locator(".step:focus").count() == 1
     isis.press("ArrowLeft")
-    assert isis.text("#announcement").startswith("Step 2: ")
+    assert isis.text("#announcement").startswith("Step 2 at Message2: ")
     assert "next in the trace" in isis.text(".step:focus")
     isis.press("Enter")
-    assert isis.text(".bar h2").startswith("Step 3: ")
+    assert isis.text(".bar h2").startswith("Step 3 at ")
 
 
 def test_a_loaded_trace_branches_at_any_step_and_the_back_button_restores_it(
@@ -219,7 +219,7 @@ def test_a_loaded_trace_branches_at_any_step_and_the_back_button_restores_it(
     isis.take(("Receiver2", "propose(Message1)"))
     assert isis.actions == ["multicast", "multicast", "propose", "propose"]
     isis.tab.reload()
-    isis.wait_for(".bar h2", "Step 4: Receiver2 propose")
+    isis.wait_for(".bar h2", "Step 4 at Receiver2: propose")
     isis.tab.go_back()
     isis.wait_for("#steps", "You are at step 3 of 14")
 
@@ -242,7 +242,7 @@ def test_lane_headings_do_not_break_inside_words(isis: Explorer) -> None:
         .map(e => { const r = new Range(); r.selectNode(e); return r.getClientRects().length; })"""
     for width in (750, 1000, 1220):
         isis.tab.set_viewport_size({"width": width, "height": 800})
-        assert isis.tab.locator(".heads .lanes > span").evaluate_all(lines_per_word) == [1] * 8
+        assert isis.tab.locator(".heads .lanes > span").evaluate_all(lines_per_word) == [1] * 4
 
 
 def test_an_undecided_step_is_not_shown_as_safe(isis: Explorer) -> None:

@@ -127,10 +127,10 @@ def test_the_keyboard_steps_through_the_trace(browser_tab: Page) -> None:
     html_report("check room.py::Bright")
     browser_tab.goto(Path("run.html").absolute().as_uri())
     slider = browser_tab.get_by_role("slider", name="Step")
-    assert browser_tab.inner_text(".bar h2").startswith("Step 2: Lamp2 switch_on")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 2 at Lamp2: switch_on")
     assert "the claim is violated" in (slider.get_attribute("aria-valuetext") or "")
     browser_tab.keyboard.press("ArrowLeft")
-    assert browser_tab.inner_text(".bar h2").startswith("Step 1: Lamp1 switch_on")
+    assert browser_tab.inner_text(".bar h2").startswith("Step 1 at Lamp1: switch_on")
     assert browser_tab.inner_text(".truths td:nth-child(2)") == "true"
     slider.focus()
     browser_tab.keyboard.press("ArrowDown")
@@ -187,10 +187,7 @@ def test_a_step_adds_little_to_the_page() -> None:
 def test_the_page_labels_its_arrows_and_explains_its_bars(browser_tab: Page) -> None:
     html_report(f"check {SPECS / 'leases.py'}::WithoutFencing")
     browser_tab.goto(Path("run.html").absolute().as_uri())
-    assert browser_tab.locator(".lines .label:visible").all_text_contents() == [
-        "Write(token=1)",
-        "Write(token=2)",
-    ]
+    assert browser_tab.locator(".label").all_inner_texts() == ["Write", "Write"]
     assert "the claim is violated" in browser_tab.inner_text(".run .legend")
     legend = browser_tab.locator(".side .legend span").all_inner_texts()
     assert legend == ["one mark per step:", "holds", "violated", "no value", "this step"]

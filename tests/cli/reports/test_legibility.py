@@ -49,7 +49,7 @@ FIND_ILLEGIBLE_WORDS = r"""() => {
     words.push(["a dot", dot.getBoundingClientRect()]);
   for (const [number, [word, a]] of words.entries())
     for (const [other, b] of words.slice(number + 1))
-      if (a.left + 2 < b.right && b.left + 2 < a.right && a.top + 3 < b.bottom && b.top + 3 < a.bottom)
+      if (Math.min(a.right - b.left, b.right - a.left, a.bottom - b.top, b.bottom - a.top) > 3)
         problems.push(`overlap: ${word}, ${other}`);
   return problems;
 }"""

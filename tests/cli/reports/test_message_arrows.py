@@ -109,14 +109,20 @@ def test_a_message_arrives_in_the_lane_of_the_receiver_that_it_names(options: st
 
 @pytest.mark.thorough
 def test_the_page_draws_a_loss_only_for_a_fault_step() -> None:
-    assert 'class="message lost' not in report(POST, "", "html")
-    assert 'class="message lost' in report(POST, "fault=True", "html")
+    assert 'class="message lost' not in report(LINKS, "", "html")
+    assert 'class="message lost' in report(LINKS, "fault=True", "html")
 
 
 @pytest.mark.thorough
 def test_a_fault_step_that_takes_a_message_loses_it() -> None:
-    assert "p2-xp0: Msg(False, Node1) (sent in step 2, lost)" in report(POST, "fault=True")
-    assert "p0-xp1: link#58; True (sent in step 1, lost)" in report(LINKS, "fault=True")
+    assert "p0-xp1: link#58; True (sent in step 1, discarded)" in report(LINKS, "fault=True")
+
+
+@pytest.mark.thorough
+def test_a_discarded_message_without_an_evident_recipient_is_a_plain_change() -> None:
+    diagram = report(POST, "fault=True")
+    assert "-xp" not in diagram
+    assert "network#58; - Msg(False, Node1)" in diagram
 
 
 def test_a_delivery_that_names_the_sender_first_is_no_loss() -> None:

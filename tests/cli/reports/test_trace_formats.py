@@ -220,7 +220,10 @@ def test_a_diagram_has_an_arrow_for_each_message() -> None:
         "participant p0 as Person1",
         "participant p1 as Person2",
     ]
-    assert [row for row in rows if "Letter" in row] == ["p0-)p1: Letter (sent in step 1)"]
+    assert [row for row in rows if "Letter" in row] == [
+        "Note over p0: 1. write(Person1, Person2) sends Letter to Person2",
+        "p0-)p1: Letter (sent in step 1)",
+    ]
     assert rows[-1] == "Note over p0,p1: violated: Nobody reads."
 
 

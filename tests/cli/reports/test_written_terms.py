@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import ast
 import shutil
 from collections.abc import Callable
@@ -221,6 +222,7 @@ def test_faults_are_in_the_lane_of_their_victim(output_of: Command, field: str) 
     add_field("interrupted.py", field)
     assert "wait -> add 3 call[1] cancel at stopped" in output_of("check interrupted.py")
     diagram = output_of("check interrupted.py --report mermaid")
+    diagram = re.sub("<br/>.*?(?= Note over)", "", diagram)  # the changes
     assert (
         "over p1: 2. time_out(1) "
         "Note over p1: throws TimeoutError into call#91;1#93; at line {}, caught at line {} "

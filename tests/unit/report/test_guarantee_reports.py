@@ -253,12 +253,15 @@ def test_each_format_has_the_sentence_and_the_promise(
 
 def test_the_diagram_highlights_exactly_the_events_of_the_sentence(script: Outcome) -> None:
     page = to_check_result(script).report("html")
-    assert re.findall(r'class="chip cited" data-step="(\d)".*?>([^<>]+)</text>', page) == [
-        ("2", "delivers Message([1])"),
-        ("3", "delivers Message([1, 1])"),
+    page = page.replace("<wbr>", "")
+    rows = page.split("<li data-step=")[1:]
+    assert [re.findall('class="remark cited">(.*?)<', row) for row in rows] == [
+        [],
+        [],
+        ["delivers Message([1])"],
+        ["broadcasts Message([1, 1])", "delivers Message([1, 1])"],
     ]
-    assert re.findall("<b class=cited>(.*?)</b>", page) == ["broadcasts Message([1, 1])"]
-    assert "<b>broadcasts Message([1])</b>" in page
+    assert '"remark">broadcasts Message([1])<' in page
 
 
 @pytest.mark.thorough

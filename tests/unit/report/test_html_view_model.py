@@ -340,7 +340,7 @@ def test_a_message_on_a_link_is_delivered_lost_or_pending(views: ViewBuilder) ->
         Message("NEWS", source=0, target=2, sent=1, taken=3, is_lost=True),
         Message("NEWS", source=0, target=0, sent=1, taken=None),
     )
-    assert run.steps[2].arguments == "Node1, NEWS"
+    assert run.steps[2].arguments == "source=Node1, NEWS"
 
 
 @pytest.mark.thorough

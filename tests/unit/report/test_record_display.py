@@ -69,7 +69,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def report(source: str, form: str = "text") -> str:
     Path("spec.py").write_text(source, encoding="utf-8")
     run(["check", "spec.py", "--engine", "python", "--report", form, "-o", "out"])
-    return " ".join(Path("out").read_text(encoding="utf-8").split())
+    return " ".join(Path("out").read_text(encoding="utf-8").replace("<wbr>", "").split())
 
 
 @pytest.mark.mostly_thorough
@@ -99,8 +99,8 @@ def test_an_object_is_called_by_its_place_unless_another_equals_it() -> None:
 def test_an_arrow_has_the_payload_and_its_step_has_the_fields(source: str) -> None:
     assert "p0-)p1: Append(term=1, catchup=True) (sent in step 1)" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry term=1" in page
-    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
+    assert "<span>AppendEntry</span>" in page
+    assert "</b>(AppendEntry(term=1, catchup=True))" in page
 
 
 def test_json_has_every_field() -> None:
@@ -151,8 +151,8 @@ class Broker(Spec):
 @pytest.mark.thorough
 def test_a_request_that_only_updates_an_object_has_an_arrow_and_shows_the_update() -> None:
     page = report(BROKER, "html")
-    assert ">Join(2)</text>" in page
-    assert "].generation: 1 -&gt; 2" in page
+    assert "<span>Join</span>" in page
+    assert "].generation:</span> 1 → 2" in page
 
 
 def test_a_drop_that_an_object_counts_is_no_receipt() -> None:
@@ -169,24 +169,26 @@ def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
     source = SPEC.replace("    body: Append", "    body: Append\n    seq: int = 4")
     assert "p0-)p1: Append(term=1, catchup=True), seq=4 (" in report(source, "mermaid")
     page = report(source.replace("Append", "AppendEntry"), "html")
-    assert ">AppendEntry term=1" in page
-    assert "term=1, catchup=True)" in re.findall(r'class="rest">([^<]*)', page)[0]
+    assert "<span>AppendEntry</span>" in page
+    assert "</b>(AppendEntry(term=1, catchup=True), seq=4)" in page
 
 
 @pytest.mark.thorough
-def test_a_long_label_keeps_a_final_flag_that_is_set() -> None:
+def test_a_long_message_is_whole_in_its_row() -> None:
     source = SPEC.replace("Append(1,", "Append(1, 5, (1, 2, 3),")
-    assert ">(…catchup=True, term=1, " in report(source, "html")
+    assert "</b>(Append(term=1, commit=5, entries=(1, 2, 3), catchup=True))" in report(
+        source, "html"
+    )
 
 
 @pytest.mark.thorough
-def test_receipts_that_differ_only_at_the_end_have_different_labels() -> None:
+def test_receipts_that_differ_only_at_the_end_have_different_rows() -> None:
     source = SPEC.replace(
         "Append(1, catchup=True,", "Append(1, 5, (*range(7), self.nodes[s].term),"
     )
     source = source.replace("all(node.term == 0", "any(node.term == 0")
     source = source.replace("        body = ", "        require(not self.network)\n        body = ")
-    first, second = re.findall(r">\(…[^<]*", report(source, "html"))
+    first, second = re.findall(r"</b>\(Append[^<]*", report(source, "html"))
     assert first != second
 
 

@@ -134,12 +134,13 @@ def job(first: Atom) -> Value:
 
 def test_the_changes_keep_forty_columns_beside_long_names_and_calls() -> None:
     spec = module(*FIXED, act=(Assign(X, CHOICE),))
-    step = Step("act", (("job", job(P1)), ("other", job(P2))), (1,), (2, 0))
+    other = Record("Message", ("first", "second"), (P2, P2))
+    step = Step("act", (("job", job(P1)), ("other", other)), (1,), (2, 0))
     lines = table(spec, Step(None, (), (), (1, 0)), step, width=78)
     assert lines == [
         "step  who          action           what changes",
         "   0               start",
-        "   1  Request(P1,  act(Request(P2,  x=1",
+        "   1  Request(P1,  act(Message(P2,  x=1",
         "        P2)          P2))           turn: 1 -> 2",
     ]
     assert 78 - lines[0].index("what changes") >= 40

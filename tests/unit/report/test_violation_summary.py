@@ -109,5 +109,4 @@ def test_a_liveness_violation_is_described_by_what_never_happens() -> None:
     (actual,) = outcome.result.properties
     assert isinstance(actual.verdict, Violated)
     summary = violation_headline(outcome.module, actual, actual.verdict)
-    assert summary.text == "Process1 never has Message(Process1, 2) in `log`."
-    assert summary.fields == {"log"}
+    assert summary == "Process1 never has Message(Process1, 2) in `log`."
