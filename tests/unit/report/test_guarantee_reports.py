@@ -258,8 +258,8 @@ def test_the_diagram_highlights_exactly_the_events_of_the_sentence(script: Outco
     assert [re.findall('class="remark cited">(.*?)<', row) for row in rows] == [
         [],
         [],
-        ["delivers Message([1])"],
-        ["broadcasts Message([1, 1])", "delivers Message([1, 1])"],
+        ["delivers Message([1])", "broadcasts Message([1, 1])"],
+        ["delivers Message([1, 1])"],
     ]
     assert '"remark">broadcasts Message([1])<' in page
 

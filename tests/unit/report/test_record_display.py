@@ -176,7 +176,7 @@ def test_the_other_fields_of_an_envelope_follow_its_payload() -> None:
 @pytest.mark.thorough
 def test_a_long_message_is_whole_in_its_row() -> None:
     source = SPEC.replace("Append(1,", "Append(1, 5, (1, 2, 3),")
-    assert "</b>(Append(term=1, commit=5, entries=(1, 2, 3), catchup=True))" in report(
+    assert "</b>(Append(term=1, commit=5, entries=[1, 2, 3], catchup=True))" in report(
         source, "html"
     )
 
