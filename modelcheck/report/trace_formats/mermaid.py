@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from textwrap import wrap
 from typing import Final
 
+from modelcheck.ir.values import aliased
 from modelcheck.report.phrases import cycle_shift_text
 from modelcheck.report.processes import lanes
 from modelcheck.report.processes.attribution import Attribution
@@ -16,13 +17,14 @@ from modelcheck.report.processes.messages import Message, drawn_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines
-from modelcheck.report.traces.record_display import readable_records
+from modelcheck.report.traces.record_display import definitions, readable_records, short_names
 from modelcheck.report.traces.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.semantics.trace import process_name
 from modelcheck.source.quoting import escape_controls
 
 _SPECIAL: Final = re.compile(r"[^\w .,()=+/'-]", re.ASCII)
 """Characters that may be special in Mermaid or in the HTML that it generates."""
+_ENTITY: Final = re.compile(r"#(\d+);")
 
 _WIDTH: Final = 60
 """The width to which text across lanes is wrapped.  A page shrinks a wide diagram to fit."""
@@ -33,12 +35,22 @@ _STEP_WIDTH: Final = 32
 @readable_records
 def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     """Return the trace as a sequence diagram; an arrow is drawn where its message ends."""
+    records = short_names(selected.trace)
+    with aliased(records):
+        names, rows = _lanes_and_rows(selected)
+    participants = [f"participant p{n} as {_escape(name)}" for n, name in enumerate(names)]
+    text = _ENTITY.sub(lambda match: chr(int(match[1])), "\n".join(rows))
+    defined = [_note_over_all_lanes(names, line) for line in definitions(records, text)]
+    return _diagram_source(title or selected.title, [*participants, *defined, *rows])
+
+
+def _lanes_and_rows(selected: SelectedTrace) -> tuple[list[str], list[str]]:
     module, trace = selected.module, selected.trace
     attribution = Attribution(StepAnalyser(module), trace)
     interaction, actors = Interaction(attribution), attribution.actors
     columns = lanes.build_lanes(module, trace, actors, interaction.participants, selected.binding)
     names = [column.name for column in columns] or ["steps"]
-    rows = [f"participant p{number} as {_escape(name)}" for number, name in enumerate(names)]
+    rows: list[str] = []
     if hint := lanes.lane_hint(module, trace, actors):
         rows.append(f"%% {hint}")
     arrows: defaultdict[int | None, list[str]] = defaultdict(list)
@@ -74,7 +86,7 @@ def render_mermaid(selected: SelectedTrace, title: str | None = None) -> str:
     if interaction.in_flight:
         rows.append(_note_over_all_lanes(names, f"{interaction.in_flight} still in flight"))
     rows.append(_note_over_all_lanes(names, f"{selected.status}: {selected.sentence}"))
-    return _diagram_source(title or selected.title, rows)
+    return names, rows
 
 
 def mermaid_placeholder(text: str) -> str:

@@ -156,6 +156,18 @@ def test_a_row_has_words_for_messages_and_counts_the_changes_after_eight(
     assert browser_tab.inner_text("li[data-step='4'] summary") == "7 more"
 
 
+def test_text_and_mermaid_define_a_repeated_record_once_and_join_equal_changes() -> None:
+    text = render_report(outcome_of(DEPOTS), "text")
+    assert "Order#7 = Order(number=7, " in text
+    assert "stock[Warehouse1].orders: + Order#7" in text
+    assert "stock[Warehouse1|Warehouse3|Warehouse5|Warehouse6|Warehouse7].status:" in text
+    diagram = render_report(outcome_of(DEPOTS), "mermaid")
+    assert text.count("quantity=") == diagram.count("quantity=") == 1
+    assert diagram.count("-)") == 2
+    assert "and 7 more" in diagram
+    assert "1 still in flight" in diagram
+
+
 def test_dragging_the_slider_selects_the_row_under_the_pointer(
     browser_tab: Page, tmp_path: Path
 ) -> None:
