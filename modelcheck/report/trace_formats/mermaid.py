@@ -15,10 +15,10 @@ from modelcheck.report.processes.attribution import Attribution
 from modelcheck.report.processes.interaction import Interaction
 from modelcheck.report.processes.messages import Message, drawn_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
+from modelcheck.report.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines
 from modelcheck.report.traces.record_display import definitions, readable_records, short_names
-from modelcheck.report.traces.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.semantics.trace import process_name
 from modelcheck.source.quoting import escape_controls
 

@@ -20,7 +20,7 @@ from modelcheck.report.html.view_model import (
 from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.report.traces.step_rows import StepRow
+from modelcheck.report.step_rows import StepRow
 from modelcheck.runner.request import CheckRequest, Presentation
 
 HEAD = '''"""A spec for the page."""

@@ -19,7 +19,7 @@ from modelcheck.report.processes.lanes import Lane
 from modelcheck.report.processes.messages import Message, drawn_messages
 from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.results.outcome import Outcome
-from modelcheck.report.traces.step_rows import StepRow
+from modelcheck.report.step_rows import StepRow
 from modelcheck.runner.request import CheckRequest
 
 HEAD = """
