@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, format_value
-from modelcheck.report.traces.state_diff import diff_lists, diff_states
+from modelcheck.report.traces.state_diff import StateChange, diff_lists, diff_states, merge_alike
 
 P1, P2, P3 = (Atom("P", f"P{n + 1}", n) for n in range(3))
 
@@ -99,3 +99,17 @@ def test_changes_are_in_field_order() -> None:
 
 def test_a_negative_bag_count_is_shown_explicitly() -> None:
     assert format_value(BagValue([(P1, 2), (P2, -1)])) == "{P1 x2, P2: -1}"
+
+
+def test_equal_changes_are_joined_only_where_every_combination_of_keys_has_them() -> None:
+    places = ["net[A][B]", "net[A][C]", "net[B][C]", "log[A].term", "log[B].term", "log[C].vote"]
+    changes = [StateChange(place, ("+ 1",)) for place in places]
+    merged = merge_alike([*changes, StateChange("log[C].term", ("+ 2",))])
+    assert [change.place for change in merged] == [
+        "net[A][B]",
+        "net[A|B][C]",
+        "log[A|B].term",
+        "log[C].vote",
+        "log[C].term",
+    ]
+    assert [change.place for change in merge_alike(changes[:2])] == ["net[A][B|C]"]
