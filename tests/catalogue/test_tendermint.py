@@ -57,7 +57,8 @@ def test_the_report_of_the_livelock_shows_two_locks_renewed_in_turn() -> None:
     first, second = (each for each in cycle if each.action == "lock_with_faulty_help")
     assert first.lane != second.lane
     assert {first.arguments, second.arguments} == {"A", "B"}
-    assert all("locked" in [x.place for x in each.row.changes] for each in (first, second))
+    for each in (first, second):
+        assert any(x.field == "locked" for x in each.row.changes), each.row
     proposals = [each.row.changes for each in cycle if each.action == "propose"]
     rejections = [x.text[0] for changes in proposals for x in changes if x.field == "rejected_by"]
     assert rejections == ["+"] * 3
