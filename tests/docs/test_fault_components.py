@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -98,8 +99,10 @@ def test_a_traitorous_leader_equivocates(tmp_path: Path, capsys: pytest.CaptureF
     assert check(BYZANTINE, tmp_path) == 12
     report = capsys.readouterr().out
     assert "faults.traitors: {Node1}" in report
-    assert "faults.lie(Node2, Value1)" in report
-    assert "faults.lie(Node3, Value2)" in report
+    assert re.findall(r"faults\.lie\(target=(\w+),.*\n +(\w+)\)", report) == [
+        ("Node2", "Value1"),
+        ("Node3", "Value2"),
+    ]
 
 
 def test_a_lie_can_be_delivered_at_once(tmp_path: Path) -> None:

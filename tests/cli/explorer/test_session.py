@@ -296,13 +296,13 @@ def test_an_endless_action_of_the_python_tier_can_be_skipped(tmp_path: Path, mon
 
 
 @pytest.mark.thorough
-def test_the_diagram_shows_the_end_of_a_deeply_nested_action_name() -> None:
+def test_the_diagram_shows_the_whole_of_a_deeply_nested_action_name() -> None:
     layers = Session(ExploreRequest(str(Path(__file__).parents[3] / "specs/broadcast_layers.py")))
     position = layers.stepper.start
     for ending in ("broadcast", "requests.receive", "links.receive"):
         position = position.take(next(e for e in position.steps if e.step.action.endswith(ending)))
     diagram = ask(layers, "view", trace=[*position.keys])["fragments"]["trace"]
-    assert ">…links.<wbr>receive<" in diagram
+    assert f"<b>{position.trace.steps[-1].action}</b>" in diagram.replace("<wbr>", "")
 
 
 @pytest.mark.thorough
