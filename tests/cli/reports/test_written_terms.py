@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -85,9 +86,8 @@ def test_the_diagram_labels_the_writes_on_which_processes_race(field: str) -> No
     keys = ["inspect(1)", "inspect(2)", "unlink(1)", "create(1)", "unlink(2)", "create(2)"]
     trace = stepper.follow(["init", *(f"run_{key}" for key in keys)]).position.trace
     view = plain_trace_view(stepper.module, stepper.spec.loaded.sources, trace)
-    assert [step.key_changes for step in view.steps[3:]] == [
-        (f"lock = {value}",) for value in (None, 1, None, 2)
-    ]
+    changes = [[x.text for x in step.row.changes if x.place == "lock"] for step in view.steps[3:]]
+    assert changes == [["0 → None"], ["None → 1"], ["1 → None"], ["None → 2"]]
 
 
 def test_a_trace_has_no_loop_slot_or_hidden_local(output_of: Command) -> None:
@@ -222,6 +222,7 @@ def test_faults_are_in_the_lane_of_their_victim(output_of: Command, field: str) 
     add_field("interrupted.py", field)
     assert "wait -> add 3 call[1] cancel at stopped" in output_of("check interrupted.py")
     diagram = output_of("check interrupted.py --report mermaid")
+    diagram = re.sub("<br/>.*?(?= Note over)", "", diagram)  # the changes
     assert (
         "over p1: 2. time_out(1) "
         "Note over p1: throws TimeoutError into call#91;1#93; at line {}, caught at line {} "
