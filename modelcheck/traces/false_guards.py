@@ -12,7 +12,7 @@ import linecache
 import re
 import warnings
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import copy as shallow_copy
 from functools import lru_cache, partial
@@ -131,7 +131,7 @@ def explain_assertion(
     return FalseGuard(path, entry.tb_lineno, text, clauses) if text else None
 
 
-def _is_pure(statement: ast.Assert, functions: Sequence[ast.FunctionDef]) -> bool:
+def _is_pure(statement: ast.AST, functions: Sequence[ast.FunctionDef]) -> bool:
     """Return whether a statement, and the `functions` that it names, are known to only read."""
     pending: list[ast.AST] = [statement]
     for node in (node for root in pending for node in ast.walk(root)):
@@ -387,10 +387,13 @@ class _ClaimExplainer(_ClauseExplainer):
     """Also follows calls with several statements, since a claim has no effects.
 
     It runs the function, and explains the `return` that is reached, with the locals at that point.
+    That evaluates expressions again, so one is left out if its variables may have changed since.
     """
 
     _locals: Mapping[str, ast.expr] = MappingProxyType({})
-    """The value of each local that the function assigns only once."""
+    """The expression that a local still stands for."""
+    _only_reads: Callable[[ast.AST], bool] = bool
+    """Whether a node leaves the function's variables as they are; by default, any node does."""
 
     def deciding_clauses(self, node: ast.expr, scope: _Scope) -> Iterator[Clause]:
         value = _evaluate(node, scope)
@@ -404,28 +407,28 @@ class _ClaimExplainer(_ClauseExplainer):
             case ast.Call(ast.Name("all" | "any"), [ast.ListComp() | ast.SetComp() as members]):
                 node = shallow_copy(node)
                 node.args = [ast.GeneratorExp(members.elt, members.generators)]
-            case ast.Call(
-                ast.Name("all"), [ast.Name() | ast.Attribute() | ast.Call() as truths]
-            ) if not value:
-                element = self._false_element(truths, scope)
+            case ast.Call(ast.Name("all"), [truths]) if not value and (
+                element := self._false_element(truths, scope)
+            ):
                 return iter([Clause("", is_true=False, values=element, is_witness=True)])
             case _:
                 pass
         return super().deciding_clauses(node, scope)
 
-    def _false_element(self, truths: ast.expr, scope: _Scope) -> str:
-        """Name the first false item of an iterable by what it is derived from."""
-        match truths:
-            case ast.Call(ast.Name("map"), [test, iterable]):
+    def _false_element(self, truths: ast.expr, scope: _Scope) -> str | None:
+        """Name the first false item of an iterable by what it is derived from, if that is known."""
+        match truths, _evaluate(truths, scope):
+            case ast.Call(ast.Name("map"), [test, iterable]), _:
                 elements = in_order(_evaluate(iterable, scope))
                 element = next(filterfalse(_evaluate(test, scope), elements))
                 return f"for element = {self._show(element)}"
-            case ast.Call(ast.Attribute(mapping, "values"), []):
+            case ast.Call(ast.Attribute(mapping, "values"), []), _:
                 table = _evaluate(mapping, scope)
                 return f"for key = {self._show(next(filterfalse(table.get, in_order(table))))}"
+            case ast.Name() | ast.Attribute() | ast.Call(), [*values]:
+                return f"for index = {[*map(bool, values)].index(False)}"
             case _:
-                values = map(bool, in_order(_evaluate(truths, scope)))
-                return f"for index = {[*values].index(False)}"
+                return None
 
     def _helper_clauses(self, call: ast.Call, scope: _Scope) -> Iterator[Clause]:
         return self.call_clauses(_evaluate(call.func, scope), partial(_evaluate, call, scope))
@@ -436,13 +439,32 @@ class _ClaimExplainer(_ClauseExplainer):
         if self._depth > _MAX_CALL_DEPTH or not inspect.isfunction(function):
             return
         code = function.__code__
-        definition = _index(self._parse(code.co_filename)).functions.get(code.co_firstlineno)
-        if definition is None:
+        functions = _index(self._parse(code.co_filename)).functions
+        if (definition := functions.get(code.co_firstlineno)) is None:
             return
-        line, scope = _run_to_return(code, call)
+        line, variables = _run_to_return(code, call)
+        if any(isinstance(value, Iterator) for value in variables.values()):
+            return  # The run has consumed it.
         inner = _ClaimExplainer(self._show, self._parse, code.co_filename, self._depth + 1)
-        inner._locals = _single_assignments(definition)
-        yield from inner._statement_clauses(definition, line, scope)
+        # A claim cannot write to `self`, so only its other variables can have been changed.
+        if not all(isinstance(variables[name], Hashable) for name in variables.keys() - {"self"}):
+            inner._only_reads = partial(_is_pure, functions=[*functions.values()])
+        inner._locals = dict(inner._lasting_definitions(definition))
+        yield from inner._statement_clauses(definition, line, function.__globals__ | variables)
+
+    def _lasting_definitions(self, function: ast.FunctionDef) -> Iterator[tuple[str, ast.expr]]:
+        """Yield each local that is bound once, at the top level, from values that stay the same."""
+        stores = Counter(_names(function, ast.Store))
+        for index, statement in enumerate(function.body):
+            rest = ast.Module(function.body[index + 1 :], [])
+            for name, value in _definitions(ast.Module([statement], [])):
+                is_rebound = {*_names(value, ast.Load)} & {*_names(rest, ast.Store)}
+                if (
+                    stores[name] == 1
+                    and not is_rebound
+                    and all(map(self._only_reads, (value, rest)))
+                ):
+                    yield name, value
 
     def _statement_clauses(self, node: ast.AST, line: int, scope: _Scope) -> Iterator[Clause]:
         """Yield the clauses of the `return` on `line`, after the loops and the test around it."""
@@ -452,9 +474,11 @@ class _ClaimExplainer(_ClauseExplainer):
             ):
                 continue
             match child, node:
-                case ast.Return(ast.Constant()), ast.If(test):
-                    yield from self.deciding_clauses(test, scope)
-                case ast.Return(ast.expr() as result), _:
+                case ast.Return(ast.Constant()), ast.If(test, body, otherwise):
+                    # An earlier statement of the branch may have changed what the test read.
+                    if child in body[:1] + otherwise[:1] and self._only_reads(test):
+                        yield from self.deciding_clauses(test, scope)
+                case ast.Return(ast.expr() as result), _ if self._only_reads(result):
                     yield from self.deciding_clauses(result, scope)
                 case ast.For(target, _, body), _ if line <= (body[-1].end_lineno or 0):
                     name = ast.unparse(target)
@@ -466,7 +490,7 @@ class _ClaimExplainer(_ClauseExplainer):
 
 
 def _run_to_return(code: CodeType, call: Callable[[], object]) -> tuple[int, _Scope]:
-    """Make a call; return the line at which its run of `code` returns, and the variables there.
+    """Make a call; return the line at which its run of `code` returns, and the locals there.
 
     A loop over a set or dict may go on after a `return` (see `Search`), so the first one counts.
     """
@@ -476,7 +500,7 @@ def _run_to_return(code: CodeType, call: Callable[[], object]) -> tuple[int, _Sc
         if frame.f_code is Search.returning.__code__:
             frame = cast("FrameType", frame.f_back)
         if event == "return" and frame.f_code is code:
-            returns.append((frame, frame.f_lineno, {**frame.f_globals, **frame.f_locals}))
+            returns.append((frame, frame.f_lineno, dict(frame.f_locals)))
 
     with profiling(record):
         call()
@@ -484,15 +508,10 @@ def _run_to_return(code: CodeType, call: Callable[[], object]) -> tuple[int, _Sc
     return next((line, scope) for frame, line, scope in returns if frame is outermost)
 
 
-def _single_assignments(function: ast.FunctionDef) -> dict[str, ast.expr]:
-    """Return the expression of each local that is bound only by one top-level assignment."""
-    stores = Counter(
-        node.id
-        for node in ast.walk(function)
-        if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)
-    )
-    assigned = _definitions(ast.Module(function.body, []))
-    return {name: value for name, value in assigned if stores[name] == 1}
+def _names(root: ast.AST, context: type[ast.expr_context]) -> list[str]:
+    """Return the variables that are read, or those that are bound, once for each occurrence."""
+    nodes = (node for node in ast.walk(root) if isinstance(node, ast.Name))
+    return [node.id for node in nodes if isinstance(node.ctx, context)]
 
 
 def _has_no_text(node: ast.expr) -> bool:

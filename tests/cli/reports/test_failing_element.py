@@ -113,3 +113,30 @@ def test_an_all_that_does_not_fail_the_claim_is_not_blamed(mc, write, form, body
     text = because(mc, write, form, body)
     assert "x = 1" not in text
     assert "x = 7" not in text
+
+
+@pytest.mark.parametrize(
+    ("body", "falsehood"),
+    [
+        ("oks = (x != 7 for x in self.xs * 9)\nreturn all(oks)", "index"),
+        ("oks = {x < 2 for x in self.xs}\nreturn all(oks)", "index"),
+        ("top = 2\ngood = all(x < top for x in self.xs)\ntop = 0\nreturn good", "x = 0"),
+        ("ys = [*self.xs]\ngood = all(y < 2 for y in ys)\nys.insert(0, 9)\nreturn good", "y = 9"),
+        (
+            "ys = self.xs * 9\nfor i in 0, 1:\n  if ys.pop(0) > 5:\n    return False\nreturn True",
+            " 0 > 5",
+        ),
+        (
+            "n = 5\nfor x in self.xs:\n  if x > n:\n    n = x\n    return False\nreturn True",
+            "7 > 7",
+        ),
+        (
+            "seen = {7}\nreturn all(not (x in seen or seen.add(x)) for x in self.xs[:2])",
+            "x = 0",
+        ),
+    ],
+    ids=["iterator", "set", "rebound", "mutated", "effect", "assigned_after_the_test", "seen"],
+)
+@pytest.mark.mostly_thorough
+def test_locals_that_have_changed_do_not_explain_a_claim(mc, write, body, falsehood) -> None:
+    assert falsehood not in because(mc, write, TIER, body)
