@@ -64,7 +64,9 @@ def _result(loaded: LoadedTrace) -> verdicts.Result:
         elif hit.kind is ClaimKind.COVER and hit.name == name:
             covers.append(verdicts.CoverResult(name, prefix, hit.binding))
     firsts = {claim.name: claim for claim in _liveness_violations(loaded)} | firsts
-    if name in firsts:
+    if covers:
+        firsts = {}
+    elif name in firsts:
         firsts = {name: firsts[name]}
     elif (kind := module.claim_kinds().get(name)) and kind.has_counterexamples:
         firsts[name] = PropertyResult(name, kind, verdicts.Inconclusive(Reason.REPLAY))

@@ -132,3 +132,10 @@ def test_a_counterexample_comes_before_the_random_traces(mc: Mc) -> None:
     done = mc("replay s.py all.json")
     assert "allowed 3 steps" in done.flat
     assert "only the first" in done.flat
+
+
+def test_the_trace_of_a_cover_is_not_reported_as_another_violation(mc: Mc, write: Write) -> None:
+    write("s.py", SPEC.replace("self.n < 3", "self.n < 1"))
+    mc(f"{CHECK} --property two --report json -o run.json")
+    meta = mc("replay s.py run.json --property two --report itf").json["#meta"]
+    assert (meta["property"], meta["status"]) == ("two", "reached")
