@@ -31,7 +31,7 @@ from modelcheck.runner.trace_probes import state_copier
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.source.diagnostic import ConfigError
-from modelcheck.source.quoting import did_you_mean, quote_names
+from modelcheck.source.quoting import did_you_mean, escape_controls, quote_names
 from modelcheck.traces.debugger_setup import DebugCall, prepare_state
 from modelcheck.traces.formatter import ObjectFormatter
 
@@ -164,15 +164,14 @@ class ShownExpressions:
             evaluator = _Evaluator(spec, self._texts)
             with state_copier(spec, trace) as copy_state:
                 for number in range(len(trace.states)):
-                    rows.append(
-                        evaluator.values(partial(copy_state, number))
-                    )  # A limit keeps these.
+                    values = evaluator.values(partial(copy_state, number))
+                    rows.append(values)  # The rows so far survive a limit.
 
         with suppress(Exception, *STOP_EXCEPTIONS):  # The trace stands without them.
             self._deadline.run_with_limits(evaluate)
         rows += [(_remark("<not evaluated>"),) * len(self._texts)] * len(trace.steps)
         steps = (
-            replace(step, shown=tuple(zip(self._texts, row, strict=True)))
+            replace(step, shown=tuple(zip(map(escape_controls, self._texts), row, strict=True)))
             for step, row in zip(trace.steps, rows, strict=False)
         )
         return Trace(tuple(steps))

@@ -79,7 +79,7 @@ def split_show(show: str) -> ShowItems:
             text = next(filter(_is_expression, prefixes), show)
             items.expressions.append(text.strip())
         show = show.removeprefix(text)
-    return items
+    return items._replace(expressions=[*dict.fromkeys(items.expressions)])
 
 
 def _is_expression(text: str) -> bool:

@@ -153,3 +153,8 @@ def test_a_graph_is_projected_onto_it(mc: Mc) -> None:
     done = mc(f"{CHECK} --graph g.dot", "--show", "self.n % 2")
     assert "2 nodes, 2 edges" in done.flat
     assert "self.n % 2" in Path("g.dot").read_text(encoding="utf-8")
+
+
+def test_an_expression_has_one_line_in_a_step(mc: Mc) -> None:
+    text = mc(CHECK, "--show", "-self.n,-self.n,(self.n\n+ 1)").flat
+    assert "1 tick -self.n: 0 -> -1 (self.n\\n+ 1): 1 -> 2 2 tick" in text
