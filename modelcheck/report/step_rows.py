@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from modelcheck.report.processes.attribution import Attribution
+    from modelcheck.report.processes.changes import Element
     from modelcheck.report.processes.interaction import Interaction
     from modelcheck.report.processes.messages import Message
 
@@ -97,11 +98,23 @@ def _row(attribution: Attribution, interaction: Interaction, number: int) -> Ste
     removed = {element.value for element in attribution.changes[number].removed} - mail
     ending = [message for message in interaction.ending[number] if message.value not in removed]
     sending = [message for message in interaction.sending[number] if message.value in mail]
+    sending = _without_later_copies(sending, attribution.changes[number].added)
     return StepRow(
         tuple(_receipt_lines(interaction, number, ending)),
         tuple(changes),
         (*_sending_lines(interaction, number, sending), *_discard_lines(interaction, ending)),
     )
+
+
+def _without_later_copies(sending: Iterable[Message], added: Iterable[Element]) -> list[Message]:
+    """Drop the copies that the network makes later, whose arrows start at this step too."""
+    available, used = Counter(element.value for element in added), Counter[tuple[Value, int]]()
+    kept: list[Message] = []
+    for message in sending:
+        used[message.value, message.target] += 1
+        if used[message.value, message.target] <= max(1, available[message.value]):
+            kept.append(message)
+    return kept
 
 
 def _change(fields: Iterable[str], change: StateChange) -> Change:

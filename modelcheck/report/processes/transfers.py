@@ -349,7 +349,13 @@ def _copy_keys(element: Element, *, is_copy: bool) -> list[Hashable]:
     # The sum less one term identifies all the other fields, in constant time.
     total = sum(map(hash, fields.items()))
     changeable = (item for item in fields.items() if not is_copy or type(item[1]) is int)
-    return [element.value, *((route, item[0], total - hash(item)) for item in changeable)]
+    keys: list[Hashable] = [(route, item[0], total - hash(item)) for item in changeable]
+    fillable = (item for item in fields.items() if is_copy or item[1] is None)
+    return [
+        element.value,
+        *keys,
+        *((route, item[0], total - hash(item), None) for item in fillable),
+    ]
 
 
 def _is_same_message(old: Element, new: Element) -> bool:

@@ -252,3 +252,38 @@ def test_control_characters_in_the_name_of_a_node_stay_text() -> None:
         report = result.report(form)
         assert "\x1b" not in report, form
         assert not re.search(r"bob\n", report), form
+
+
+DUPLICATING = """
+from collections import Counter
+
+class Ping(NamedTuple):
+    src: Node
+    dst: Node
+
+class Pings(Spec):
+    network: Counter[Ping] = Counter()
+    heard: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, me: Node, to: Node) -> None:
+        self.network[Ping(me, to)] += 1
+
+    @action(by="network")
+    def duplicate(self, ping: Ping) -> None:
+        require(ping in self.network)
+        self.network[ping] += 1
+
+    @action(by="ping.dst")
+    def receive(self, ping: Ping) -> None:
+        require(ping in self.network)
+        self.network -= Counter([ping])
+        self.heard[ping.dst] += 1
+"""
+
+
+def test_a_copy_that_the_network_makes_later_is_not_said_to_be_sent() -> None:
+    later = (f"{name}(Ping(Node1, Node2))" for name in ("duplicate", "receive", "receive"))
+    view = view_after(DUPLICATING, "send(Node1, Node2)", *later)
+    (line,) = view.steps[1].row.sent
+    assert line.endswith(" to Node2")
