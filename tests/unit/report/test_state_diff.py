@@ -113,3 +113,8 @@ def test_equal_changes_are_joined_only_where_every_combination_of_keys_has_them(
         "log[C].term",
     ]
     assert [change.place for change in merge_alike(changes[:2])] == ["net[A][B|C]"]
+
+
+def test_a_removed_key_is_not_joined_with_an_element_removed_from_an_entry() -> None:
+    changes = [StateChange(place, ("- B",)) for place in ("edges", "edges[A]", "edges[A][C]")]
+    assert merge_alike(changes) == changes
