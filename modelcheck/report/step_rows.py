@@ -72,10 +72,12 @@ def step_rows(attribution: Attribution, interaction: Interaction) -> list[StepRo
     # Without its field, `nodes[1].term` must not look like `term`, nor like `clients[1].term`.
     heads = {(x.field, name) for row in rows for x in row.changes for name in x.attributes[:1]}
     uses = Counter([*attribution.module.field_names(), *(name for _, name in heads)])
+    # Nor must `edges[A]: - B` look like `edges: - B`, if the dict itself gains or loses keys.
+    places = {x.place for row in rows for x in row.changes}
     shortened = [StepRow()]
     for number, row in zip(numbers, rows, strict=True):
         own_paths = _own_paths(attribution, number)
-        changes = (_shorten(change, own_paths.get(change.field), uses) for change in row.changes)
+        changes = (_shorten(x, own_paths.get(x.field), uses, places) for x in row.changes)
         shortened.append(replace(row, changes=tuple(changes)))
     return shortened
 
@@ -148,11 +150,13 @@ def _own_paths(attribution: Attribution, number: int) -> dict[str, str]:
     return paths
 
 
-def _shorten(change: Change, own_path: str | None, uses: Counter[str]) -> Change:
+def _shorten(change: Change, own_path: str | None, uses: Counter[str], places: set[str]) -> Change:
     """Leave out of a change's place what its lane says."""
     if own_path is None or not f"{change.place}.".startswith(f"{own_path}."):
         return change
     rest = change.place.removeprefix(own_path)
+    if not rest and change.field in places:
+        return change
     is_unique = rest and uses["".join(change.attributes[:1])] == 1
     return replace(change, place=rest[1:] if is_unique else change.field + rest)
 

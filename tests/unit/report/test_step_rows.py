@@ -287,3 +287,18 @@ def test_a_copy_that_the_network_makes_later_is_not_said_to_be_sent() -> None:
     view = view_after(DUPLICATING, "send(Node1, Node2)", *later)
     (line,) = view.steps[1].row.sent
     assert line.endswith(" to Node2")
+
+
+def test_a_change_to_the_own_entry_does_not_look_like_one_to_the_dict() -> None:
+    spec = """
+class Graph(Spec):
+    edges: dict[Node, set[Node]] = {n: set(Node) for n in Node}
+
+    @action
+    def evict(self, me: Node, other: Node) -> None:
+        require(me != other and me in self.edges and other in self.edges)
+        del self.edges[other]
+        self.edges[me].discard(other)
+"""
+    view = view_after(spec, "evict(Node1, Node2)")
+    assert row_texts(view, 1) == ["edges: - Node2", "edges[Node1]: - Node2"]
