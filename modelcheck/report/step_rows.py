@@ -166,12 +166,15 @@ def _receipt_lines(
 ) -> Iterator[str]:
     """Yield the messages that a step takes from the state, unless they are its arguments."""
     arguments = interaction.argument_texts(number)
-    sources: dict[str, list[str]] = {}
+    sources: dict[tuple[str, int], list[str]] = {}
     for message in ending:
         if not message.is_lost and message.sent != number and message.what not in arguments:
-            sources.setdefault(message.what, []).append(interaction.lane_name(message.source))
-    for what, names in sources.items():
-        yield f"receives {what} from {', '.join(names)}"
+            name = interaction.lane_name(message.source)
+            sources.setdefault((message.what, message.target), []).append(name)
+    for (what, target), names in sources.items():
+        is_own = target == interaction.lane(number)
+        recipient = "" if is_own else f" for {interaction.lane_name(target)}"
+        yield f"receives {what} from {', '.join(names)}{recipient}"
 
 
 def _sending_lines(

@@ -503,10 +503,11 @@ class ActorInference:
         names = _unanimous((other, name) for other, name in pairs if other is not None)
         # A name that receives for several addresses is the network, or an observer.
         addresses = _unanimous((y, x) for x, y in pairs if x is not None and x not in self._objects)
+        hosts = {name for name in addresses if not _NETWORK.search(str(name))}
         return {
             other: name
             for other, name in names.items()
-            if other not in keys and (other in self._objects or name in addresses)
+            if other not in keys and (other in self._objects or name in hosts)
         }
 
 

@@ -302,3 +302,28 @@ class Graph(Spec):
 """
     view = view_after(spec, "evict(Node1, Node2)")
     assert row_texts(view, 1) == ["edges: - Node2", "edges[Node1]: - Node2"]
+
+
+def test_a_message_that_the_network_delivers_keeps_its_recipient() -> None:
+    spec = """
+class Ping(NamedTuple):
+    src: Node
+    dst: Node
+    round: int
+
+class Pings(Spec):
+    queue: list[Ping] = []
+    heard: dict[Node, int] = {n: 0 for n in Node}
+
+    @action
+    def send(self, me: Node, to: Node) -> None:
+        self.queue.append(Ping(me, to, 1))
+
+    @action(by="network")
+    def deliver(self) -> None:
+        require(self.queue)
+        self.heard[self.queue.pop(0).dst] += 1
+"""
+    view = view_after(spec, "send(Node1, Node2)", "deliver()")
+    assert row_texts(view, 1) == ["sends Ping(round=1) to Node2"]
+    assert row_texts(view, 2)[0] == "receives Ping(round=1) from Node1 for Node2"
