@@ -238,3 +238,28 @@ def test_a_text_selects_a_step_with_or_without_its_default_records(rest: str) ->
     Path("spec.py").write_text(BALLOTS, encoding="utf-8")
     text = f"Promise(source=0, target=1, ballot=Ballot(1, 0){rest})"
     assert modelcheck.load("spec.py").initial_state.take("receive", text).violated_claims
+
+
+@pytest.mark.thorough
+def test_a_record_is_not_named_by_a_text_that_a_line_break_could_split() -> None:
+    spec = """
+from typing import NamedTuple
+from modelcheck import Spec, action, invariant
+
+class Command(NamedTuple):
+    text: str
+    term: int
+
+class Log(Spec):
+    log: list[tuple[Command, int]] = []
+
+    @action
+    def append(self):
+        self.log.append((Command("set the key to some long value", 77), len(self.log)))
+
+    @invariant
+    def is_short(self):
+        return len(self.log) < 2
+"""
+    Path("spec.py").write_text(spec, encoding="utf-8")
+    assert "77" in modelcheck.check("spec.py").report("mermaid")
