@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, TypeAlias, cast
 
 from modelcheck.engines.python.transition_system import TransitionSystem
+from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import replay_transitions
+from modelcheck.ir.values import Record, format_value
+from modelcheck.report.traces.record_display import record_display
 from modelcheck.runner.spec_loading import PreparedSpec, path_model
+from modelcheck.runtime.structure import PyObject
+from modelcheck.source.quoting import escape_controls
 from modelcheck.traces.debugger_setup import DebugCall, prepare_claim, prepare_state
 from modelcheck.traces.false_guards import explain_claim_call, parse_file
 from modelcheck.traces.formatter import ObjectFormatter
@@ -45,6 +50,17 @@ def state_copier(spec: PreparedSpec, trace: Trace) -> Generator[StateCopier]:
         yield run_path
 
 
+class _RecordFormatter(ObjectFormatter):
+    """Formats a tuple or frozen record as the steps of a trace show it."""
+
+    def __call__(self, obj: PyObject, depth: int = 0) -> str:
+        with suppress(TypeError, RecursionError):  # It is mutable, or no value of the language.
+            hash(obj)
+            if isinstance(value := to_value(obj), Record):
+                return escape_controls(format_value(value))
+        return super().__call__(obj, depth)
+
+
 def failing_clauses(spec: PreparedSpec, name: str, violated: Violated) -> tuple[Clause, ...]:
     """Return the clauses that lead to the element for which an invariant is false, if any.
 
@@ -55,7 +71,8 @@ def failing_clauses(spec: PreparedSpec, name: str, violated: Violated) -> tuple[
 
     def explain(method: Callable[..., object], *arguments: object) -> None:
         parse = program.parse or parse_file
-        found.extend(explain_claim_call(method, arguments, ObjectFormatter({}), parse))
+        with record_display(program.module, trace.steps).applied():
+            found.extend(explain_claim_call(method, arguments, _RecordFormatter({}), parse))
 
     with state_copier(spec, trace) as copy_state:
         if spec.has_path_states:
