@@ -219,6 +219,13 @@ def test_the_report_says_if_only_two_orders_were_tried(size, line, has_note, che
     assert ("only two orders of a set were tried" in mc("check s.py").out) == has_note
 
 
+@pytest.mark.thorough
+def test_a_step_invariant_that_depends_on_a_third_order_is_rejected(mc):
+    claim = method("step_invariant", "return list(old(self).s)[1] == 1", name="middle")
+    write(_members(3, "self.x = 1") + claim)
+    assert "error[MC405]: the result of `middle()`" in mc("check s.py").err
+
+
 def test_a_spec_without_an_accelerator_has_that_note_too(check):
     count = method("action", "self.c[0] = 1", "for k in self.c:", "    self.d[0] = k", name="count")
     report = check(f"c: Counter[int] = Counter()\n{_members(3, 'self.x = list(self.s)[1]')}{count}")

@@ -24,7 +24,6 @@ from modelcheck.semantics.results.verdict import Limits, Result
 from support.first_search import without_first_search
 from support.oracles.all_orders import Exploration, Orders, TooLargeError, explore
 
-_TWO_ORDERS_NOTE: Final = "only two orders of a set were tried"
 _INVALID_SPEC_EXIT_CODE: Final = 150
 _RARE_SHARE: Final = 0.1
 _BMC_DEPTH: Final = 5
@@ -105,7 +104,7 @@ def _compare_check(
             states = result.statistics.distinct + result.excluded_states
             assert states == free.states, f"states differ: {states}, but {free.states} in CPython"
     elif real.dependences:
-        is_qualified = result.violations or _TWO_ORDERS_NOTE in (result.note or "")
+        is_qualified = result.violations or result.has_untried_orders
         assert is_qualified, f"a plain `holds`, though a set's order decides {real.dependences}"
     elif not (real.orders_dict_by_set or (has_timeout and real.only_reorders)):
         _compare_verdicts(result, real)

@@ -193,8 +193,8 @@ class PythonFallback:
         mask = self._evaluate_claims(self._steps, self.to_interned(after), seen, self.raisers)
         run.previous = None
         mask |= self._refinement_bits(self.to_interned(before), self.to_interned(after))
-        self._require_one_order(before)  # `happened` runs its actions.
         self._require_one_order(after, before)
+        self._require_one_order(before)  # `happened` runs its actions.
         cause = self._require_no_symmetry(
             self._cause(lambda diagnosis: diagnosis.in_claims(before, after))
         )
