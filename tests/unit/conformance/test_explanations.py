@@ -233,7 +233,8 @@ def test_the_page_of_a_long_log_has_its_last_steps_and_their_elements() -> None:
     jobs = [f"job-{number}" for number in range(50)]
     entries = [{"event": event, "job": job} for job in jobs for event in ("begin", "end")]
     page = conformance_section(run(*entries, {"event": "end", "job": "job-49"}), RenderOptions())
-    assert re.findall(r"<b>a.jsonl:(\d+)</b>", page) == [str(line) for line in range(85, 102)]
+    shown = re.findall(r'<span class="remark">a.jsonl:(\d+)</span>', page.replace("<wbr>", ""))
+    assert shown == [str(line) for line in range(85, 102)]
     assert "job-48" in page
     assert "job-20" not in page
     assert not re.search(r"Job\d", page)
