@@ -37,7 +37,11 @@ def _search(text: str, engine: EngineOptions, *, keep_going: bool) -> Result | s
 
 
 def engine_that_agrees(
-    text: str, *, keep_going: bool = False, is_cross_checked: bool = False
+    text: str,
+    *,
+    keep_going: bool = False,
+    is_cross_checked: bool = False,
+    may_differ_in_third_order: bool = False,
 ) -> str:
     """Check counts, verdicts and traces against the tier; return the engine, or the error codes."""
     if not _prepare(text).loaded.reasons:
@@ -49,8 +53,7 @@ def engine_that_agrees(
         return "python"
     expected = _search(text, replace(engine, engine=Engine.PYTHON), keep_going=keep_going)
     if isinstance(actual, str):
-        # The tier tries only two orders of a set.  `test_generated_orders.py` checks MC405.
-        assert actual in (expected, "MC405"), text
+        assert actual == expected or (may_differ_in_third_order and actual == "MC405"), text
         return actual
     assert actual.cross_check is None or actual.cross_check.disagreement is None, text
     assert replace(actual, engine="python", note=None) == expected, text
@@ -60,7 +63,13 @@ def engine_that_agrees(
 @pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(fuzz_spec_count(4)))
 def test_a_generated_spec_has_the_result_of_the_tier(seed: int) -> None:
-    engine_that_agrees(generate(seed), keep_going=seed % 2 == 0, is_cross_checked=True)
+    # The tier tries only two orders of a set.  `test_generated_orders.py` checks MC405.
+    engine_that_agrees(
+        generate(seed),
+        keep_going=seed % 2 == 0,
+        is_cross_checked=True,
+        may_differ_in_third_order=True,
+    )
 
 
 _IMPORTS = (
@@ -432,7 +441,7 @@ _THOROUGH = {
 def test_a_spec_is_searched_natively_only_where_that_gives_the_result_of_the_tier(
     text: str, expected: str
 ) -> None:
-    assert engine_that_agrees(text) == expected
+    assert engine_that_agrees(text, may_differ_in_third_order=expected == "MC405") == expected
 
 
 @pytest.mark.mostly_thorough
