@@ -8,14 +8,17 @@ and timers that are due join the queue between two iterations, in the order of t
 from __future__ import annotations
 
 import asyncio
+import gc
 import math
 import sys
 from collections import deque
-from collections.abc import AsyncGenerator, Callable, Coroutine
+from collections.abc import AsyncGenerator, Callable, Collection, Coroutine, Generator
+from contextlib import contextmanager
 from contextvars import Context
 from functools import cache, partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar
+from types import BuiltinMethodType
+from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
 from modelcheck.lang import Disabled
 
@@ -32,6 +35,7 @@ _BLOCKING_EVENTS = frozenset(
     | {"socket.getnameinfo", "socket.gethostbyname", "socket.gethostbyaddr", "time.sleep"}
 )
 """The audit events (PEP 578) of calls that bypass the loop.  `time.sleep` has one from 3.13."""
+_NEVER_RETRIEVED = "Future exception was never retrieved"
 
 
 class BlockingCall(BaseException):
@@ -42,24 +46,81 @@ class _Future(asyncio.Future[_T]):
     def __hash__(self) -> int:
         return 0  # An address would give a set another order in each run of a path.
 
+    def cancel(self, msg: object = None) -> bool:
+        loop: Any = self.get_loop()
+        if not (self.done() or loop._is_stepping or loop._cancelling_tasks):  # noqa: SLF001
+            loop._expects_cancellations = True  # noqa: SLF001
+        return super().cancel(msg)
+
 
 class _Task(asyncio.Task[_T]):
     number: int
     """The least number that no other unfinished task of its loop had at its creation."""
     is_watched: bool = False
     """Whether any exception of the task is an error of the step."""
-
-    def __init__(self, number: int, coroutine: Coroutine[Any, Any, _T], **options: Any) -> None:  # noqa: ANN401  # they vary by version
-        self.number = number  # The base class hashes the task.
-        super().__init__(coroutine, **options)
+    is_specs_own: bool = False
+    """Whether the spec has created it with `create_task`, and so may keep it to look at."""
+    _is_stray: bool = False
+    """Whether a cancellation that was not meant for it has ended it, and nobody has noticed."""
 
     def __hash__(self) -> int:
         return self.number
 
+    def cancel(self, msg: object = None) -> bool:
+        loop: Any = self.get_loop()
+        loop._cancelling_tasks += 1  # noqa: SLF001
+        try:
+            return super().cancel(msg)
+        finally:
+            loop._cancelling_tasks -= 1  # noqa: SLF001
 
-def _refused(name: str, instead: str) -> Callable[..., NoReturn]:
+    def cancelled(self) -> bool:
+        # `gather` asks this, and then makes an exception of its own.  A trace asks it too.
+        if self._is_stray and asyncio._get_running_loop() is self.get_loop():  # noqa: SLF001
+            self._is_stray = False
+        return super().cancelled()
+
+    def __del__(self) -> None:
+        if self._is_stray and (error := _unretrieved(self)):
+            self.get_loop().call_exception_handler({"message": str(error), "exception": error})
+        super().__del__()
+
+
+def _stray_cancellation(task: Any) -> RuntimeError:  # noqa: ANN401  # it has private methods
+    """Return the error for a cancelled task.  Its cause has a traceback only the first time."""
+    name = getattr(task.get_coro(), "__qualname__", "a task").rpartition("<locals>.")[2]
+    error = RuntimeError(
+        f"`{name}` ends with CancelledError, but nobody has cancelled it; `shield` what it shares"
+        " with other tasks, or catch the exception"
+    )
+    error.__cause__ = task._make_cancelled_error()  # noqa: SLF001
+    return error
+
+
+def _unretrieved(future: Any) -> BaseException | None:  # noqa: ANN401  # it has private attributes
+    """Return the exception that has ended a future, if nobody has asked for it."""
+    if getattr(future, "_is_stray", False):
+        error = _stray_cancellation(future)
+        return error if getattr(error.__cause__, "__traceback__", None) else None
+    return future._exception if future._log_traceback else None  # noqa: SLF001
+
+
+def _is_signal(error: BaseException) -> bool:
+    """Return whether an exception is a false `require`, a refusal or a limit of the checker."""
+    is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
+    return isinstance(error, Disabled) or not is_ordinary
+
+
+def _only_forgets(callback: object) -> bool:
+    """Return whether a callback is like `tasks.discard`, which does not look at its task."""
+    return isinstance(callback, BuiltinMethodType) and isinstance(callback.__self__, Collection)
+
+
+def _refused(
+    name: str, instead: str, effect: str = "block, or use the network or a thread"
+) -> Callable[..., NoReturn]:
     def refuse(*_arguments: object, **_options: object) -> NoReturn:
-        message = f"`loop.{name}` would block, or use the network or a thread; {instead}"
+        message = f"`loop.{name}` would {effect}; {instead}"
         raise BlockingCall(message)
 
     return refuse
@@ -82,9 +143,12 @@ class EventLoop(_Loop):
     """An event loop for a field of a spec. Within `with loop:`, it is the running loop.
 
     Use `with loop:` for a constructor that asks for the running loop. Callbacks and timers run in
-    asyncio's own order. An exception in a callback, which asyncio would only log, is an evaluation
-    error. So is one in a task from `start`, but a task from `create_task` keeps its exception. An
-    action may cancel a task, or complete a future from `create_future`.
+    asyncio's own order. An action may cancel a task, or complete a future from `create_future`.
+
+    An exception that asyncio would only log is an evaluation error: one in a callback, or in a task
+    or future that nobody asks for it. So is a `CancelledError` that ends a task which nobody has
+    cancelled, unless an action has cancelled a future. A handler from `set_exception_handler` gets
+    these exceptions instead. An exception in a task from `start` is always an error.
 
     A method that needs the network or a thread, such as `create_connection` or `run_in_executor`,
     is an evaluation error: override it in a subclass. So is a plain socket that connects, a name
@@ -93,8 +157,8 @@ class EventLoop(_Loop):
 
     A state that holds a task, a coroutine, a generator or a context is rebuilt by running its
     steps. Such a check finds violations of invariants, deadlocks, exceptions and covers of single
-    states, but never says `holds`. A manifest can therefore expect only violations. A `timeout`
-    action is taken only if no ordinary action is enabled.
+    states, but never says `holds`. A `timeout` action is taken only if no ordinary action is
+    enabled.
 
     A trace shows where each task is (`at`), the innermost call that it is `within`, and what it
     `awaits`.
@@ -103,16 +167,50 @@ class EventLoop(_Loop):
     like the spec, which takes longer.
     """
 
-    def __init__(self) -> None:
-        """Begin at time 0, with nothing to run."""
-        self.tasks: dict[int, _Task[Any]] = {}
+    slow_callback_duration = 0.1
+    _IGNORED_BY_KEYS = ("_task_count", "_turns")
+    """The attributes that do not tell states apart.  A count would make every search infinite."""
+
+    def __init__(
+        self, *, now: float = 0.0, patience: float = math.inf, defers_input: bool = False
+    ) -> None:
+        """Begin with nothing to run.
+
+        `now` is the first time of the clock. A real clock is far from 0.
+
+        `advance()` stops `patience` seconds after the last action that did anything but run the
+        loop. So a periodic timer ends, and a caller that hangs beside it is a deadlock.
+
+        With `defers_input`, only actions that run the loop are enabled within an iteration. The
+        others wait for a point at which asyncio delivers I/O.
+
+        The last two need a field that is annotated as an `EventLoop`.
+        """
+        self.tasks: dict[int, asyncio.Task[Any]] = {}
         """The unfinished tasks, by number."""
         self.ready: deque[asyncio.Handle] = deque()
         """The callbacks that can run, in order."""
         self.timers: list[asyncio.TimerHandle] = []
         """The callbacks that wait for a time, earliest first."""
-        self.now = 0.0
+        self.now = float(now)
+        self._patience, self._defers_input = patience, defers_input
+        self._horizon = self.now + patience
+        """The latest deadline to which `advance()` moves."""
         self._left_in_iteration = 0
+        self._holds_back_input = False
+        self._is_stepping = False
+        self._cancelling_tasks = 0
+        """The number of running calls of `Task.cancel`, which also cancel what a task awaits."""
+        self._expects_cancellations = False
+        """Whether an action has cancelled a future, which may end any task."""
+        self._logged: list[BaseException] = []
+        """What asyncio would have logged.  A report may come from `__del__`, which cannot raise."""
+        self._turns = 0
+        """How often `step` or `advance` has run."""
+        self._task_count = 0
+        self._task_factory: Any = None
+        self._exception_handler: Any = None
+        self._debug = False
         self._outer: list[tuple[asyncio.AbstractEventLoop | None, tuple[Any, Any]]] = []
         """The running loop and the hooks of asynchronous generators, before each `with`."""
 
@@ -138,42 +236,116 @@ class EventLoop(_Loop):
 
     def start(self, coroutine: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
         """Like `create_task`, but if the task raises, so does the `step` that runs it."""
-        task = self.create_task(coroutine)
+        task = self._new_task(coroutine)
         task.is_watched = True
         return task
 
     def step(self) -> None:
         """Run the first ready callback, such as a task up to its next suspension.
 
-        Raises: `Disabled` if there is none; what the callback, or a task from `start`, raises.
+        Raises: `Disabled` if there is none; what a task from `start` raises, or asyncio would log.
         """
         if not self.ready:
             raise Disabled
+        self._turns += 1
         self._left_in_iteration = (self._left_in_iteration or len(self.ready)) - 1
+        was_timer = isinstance(self.ready[0], asyncio.TimerHandle)
+        self._run_first_callback()
+        self._release_due_timers()
+        # asyncio delivers I/O after the callbacks that were ready, and before the due timers.
+        self._holds_back_input = (
+            self._defers_input
+            and self._left_in_iteration > 0
+            and (was_timer or not isinstance(self.ready[0], asyncio.TimerHandle))
+        )
+        for number in [number for number, task in self.tasks.items() if task.done()]:
+            self._check_outcome(self.tasks.pop(number))
+        if self._logged:
+            raise self._logged.pop(0)
+
+    def _run_first_callback(self) -> None:
         handle = self.ready.popleft()
         if not handle.cancelled():
-            with self:
-                handle._run()  # noqa: SLF001  # as every loop does
-        self._release_due_timers()
-        for task in [task for task in self.tasks.values() if task.done()]:
-            del self.tasks[task.number]
-            error = None if task.cancelled() else task.exception()
-            # Besides a library's errors, a task catches a false `require` and the checker's limits.
-            is_signal = isinstance(error, Disabled) or not isinstance(error, Exception)
-            if error is not None and (task.is_watched or is_signal):
-                raise error
+            self._is_stepping = True
+            try:
+                with self:
+                    handle._run()  # noqa: SLF001  # as every loop does
+            finally:
+                self._is_stepping = False
+
+    def _check_outcome(self, task: Any) -> None:  # noqa: ANN401  # a factory may make any class
+        """Raise what a finished task cannot keep for whoever awaits it."""
+        is_watched = getattr(task, "is_watched", False)
+        if not task.cancelled():
+            error = task._exception  # noqa: SLF001  # `exception()` would count as asking for it.
+            if error is not None and (is_watched or _is_signal(error)):
+                raise task.exception()
+        elif not (task.cancelling() or self._expects_cancellations):
+            if is_watched:
+                raise _stray_cancellation(task)
+            handles = cast("deque[Any]", self.ready)
+            told = (each._callback for each in handles if task in (each._args or ()))  # noqa: SLF001
+            task._is_stray = all(map(_only_forgets, told))  # noqa: SLF001
 
     def settle(self) -> None:
         """Call `step` until no callback is ready."""
         while self.ready:
             self.step()
 
-    def advance(self) -> None:
-        """Move the clock to the earliest deadline.  Raises: `Disabled` if none is finite."""
-        if not self.timers or self.timers[0].when() == math.inf:
-            raise Disabled
-        self.now = max(self.now, self.timers[0].when())
+    def advance(self, seconds: float | None = None) -> None:
+        """Let `seconds` pass; by default, move the clock to the earliest deadline.
+
+        Raises: `Disabled` if there is no finite deadline within the loop's `patience`.
+        """
+        if seconds is None:
+            deadline = self.timers[0].when() if self.timers else math.inf
+            if deadline == math.inf or deadline > self._horizon:
+                raise Disabled
+            self.now = max(self.now, deadline)
+        elif 0 <= seconds < math.inf:
+            self.now += seconds
+            self._renew_patience()
+        else:
+            message = f"`advance` takes a finite time that is not negative, but got {seconds}"
+            raise ValueError(message)
+        self._turns += 1
         self._release_due_timers()
+
+    def raise_unretrieved(self) -> None:
+        """Raise an exception that a task or future still keeps, and that nobody has asked for.
+
+        asyncio logs it when the program ends. So a check calls this where no action is enabled.
+        """
+        # A future may be anywhere, even in a cycle of garbage.  A check keeps the collector off,
+        # so that all its objects are in the youngest generation.
+        objects = gc.get_objects(None if gc.isenabled() else 0)
+        futures = [each for each in objects if issubclass(type(each), asyncio.Future)]
+        errors = (
+            _unretrieved(future)
+            for future in futures
+            if future._loop is self and not getattr(future, "is_specs_own", False)  # noqa: SLF001
+        )
+        for error in [*errors]:
+            if error is not None:
+                self.call_exception_handler({"message": _NEVER_RETRIEVED, "exception": error})
+        if self._logged:
+            raise self._logged.pop(0)
+
+    @contextmanager
+    def _around_action(self) -> Generator[None]:
+        """Apply the options to an action that is input: one that does not run the loop."""
+        turns, is_held_back = self._turns, self._holds_back_input
+        try:
+            yield
+        finally:
+            if is_held_back and self._turns == turns:
+                raise Disabled
+        if self._turns == turns:
+            self._renew_patience()
+
+    def _renew_patience(self) -> None:
+        if not self._is_stepping:
+            self._horizon = self.now + self._patience
 
     def _release_due_timers(self) -> None:
         while not self._left_in_iteration and self.timers and self.timers[0].when() <= self.now:
@@ -185,6 +357,7 @@ class EventLoop(_Loop):
         self, callback: Callable[..., object], *args: object, context: Context | None = None
     ) -> asyncio.Handle:
         """Append a callback to the ready queue."""
+        self._renew_patience()
         handle = asyncio.Handle(callback, args, self, context)
         self.ready.append(handle)
         return handle
@@ -222,28 +395,69 @@ class EventLoop(_Loop):
         return _Future(loop=self)
 
     # pyrefly: ignore[bad-override]  # The options vary by version.
-    def create_task(self, coro: Coroutine[Any, Any, _T], **options: Any) -> _Task[_T]:  # noqa: ANN401  # they vary by version
+    def create_task(self, coro: Coroutine[Any, Any, _T], **options: Any) -> asyncio.Task[_T]:  # noqa: ANN401  # they vary by version
         """Schedule a coroutine.  As in asyncio, the task keeps its exception for who awaits it."""
-        number = next(number for number in count() if number not in self.tasks)
-        options["name"] = options.get("name") or "task"  # The default has a global counter.
-        task = self.tasks[number] = _Task(number, coro, loop=self, **options)
+        is_eager = self._task_factory is getattr(asyncio, "eager_task_factory", NotImplemented)
+        if self._task_factory is not None and not is_eager:
+            task = asyncio.BaseEventLoop.create_task(self, coro, **options)
+            self.tasks[self._free_number()] = task
+            return task
+        is_running = asyncio._get_running_loop() is self  # noqa: SLF001
+        if is_eager and is_running and options.get("eager_start") is None:
+            options["eager_start"] = True
+        task = self._new_task(coro, **options)
+        if not is_running:
+            task.is_specs_own = True
         return task
 
+    def _new_task(self, coroutine: Coroutine[Any, Any, _T], **options: Any) -> _Task[_T]:  # noqa: ANN401  # they vary by version
+        if not asyncio.iscoroutine(coroutine):
+            message = f"a coroutine was expected, got {coroutine!r}"
+            raise TypeError(message)
+        self._task_count += 1
+        if options.get("name") is None:  # The default has a counter that all paths share.
+            options["name"] = f"Task-{self._task_count}"
+        # The constructor hashes the task, and an eager one may already create others.
+        task = _Task.__new__(_Task)
+        task.number = self._free_number()
+        self.tasks[task.number] = task
+        task.__init__(coroutine, loop=self, **options)
+        return task
+
+    def _free_number(self) -> int:
+        return next(number for number in count() if number not in self.tasks)
+
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Raise the exception of a callback, which asyncio would log.  Ignore other reports."""
-        if "handle" in context:
-            raise context["exception"]
+        """Pass a report to the handler from `set_exception_handler`, or to the default one."""
+        if "exception" in context and _is_signal(context["exception"]):
+            self.default_exception_handler(context)
+        else:
+            asyncio.BaseEventLoop.call_exception_handler(self, context)
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Have `step` raise the exception of a report, which asyncio would log."""
+        if isinstance(context.get("exception"), BaseException):
+            self._logged.append(context["exception"])
+
+    get_exception_handler = asyncio.BaseEventLoop.get_exception_handler
+    set_exception_handler = asyncio.BaseEventLoop.set_exception_handler
+    get_task_factory = asyncio.BaseEventLoop.get_task_factory
+    set_task_factory = asyncio.BaseEventLoop.set_task_factory
+    get_debug = asyncio.BaseEventLoop.get_debug
+
+    def set_debug(self, enabled: bool) -> None:
+        """Switch asyncio's debug mode, which slows a check."""
+        self._debug = enabled
+
+    def set_default_executor(self, executor: object) -> None:
+        """Do nothing, since `run_in_executor` is refused."""
+
+    def _check_closed(self) -> None:
+        """Do nothing.  `BaseEventLoop.create_task` calls this."""
 
     def time(self) -> float:
         """Return `now`, which only `advance` changes."""
         return self.now
-
-    def get_task_factory(self) -> None:
-        """Return `None`: there is no factory."""
-
-    def get_debug(self) -> bool:
-        """Return `False`."""
-        return False
 
     def is_running(self) -> bool:
         """Return `True`."""
@@ -268,3 +482,7 @@ _IO_METHODS = (
 _IO_HINT = "override it in a subclass of `EventLoop`, with a future that an action completes"
 for _name in _IO_METHODS:
     setattr(EventLoop, _name, _refused(_name, _IO_HINT))
+for _name in ("stop", "close", "shutdown_asyncgens", "shutdown_default_executor"):
+    setattr(EventLoop, _name, _refused(_name, "override it in a subclass", "end the loop"))
+for _name in ("remove_reader", "remove_writer", "remove_signal_handler"):
+    setattr(EventLoop, _name, lambda *_: False)  # There is none.

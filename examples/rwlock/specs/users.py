@@ -67,7 +67,7 @@ class Users(Spec):
 
     @init
     def start(self) -> None:
-        self.loop = EventLoop()
+        self.loop = EventLoop(now=1000, defers_input=True)
         self.lock = self.make_lock()
 
     @action

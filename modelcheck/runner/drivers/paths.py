@@ -22,6 +22,7 @@ from modelcheck.engines.claim_hits import Hit, LocatedHit
 from modelcheck.engines.model import INIT_ACTION, StepError, Transition
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.python.paths.model import Path, PathModel, PathState
+from modelcheck.engines.python.paths.usage import Usage
 from modelcheck.engines.python.tier.state.errors import is_about_suspended_code
 from modelcheck.engines.sequential_bfs import SequentialBFS
 from modelcheck.engines.settlement import conclude
@@ -52,6 +53,8 @@ if TYPE_CHECKING:
 MAX_PATH_LENGTH: Final = 200
 """The most steps in a path.  Each transition runs them all, so a chain takes quadratic time."""
 
+_LONG_PATH: Final = 50
+"""From this length, a user who waits is told why the search may not end."""
 _MIN_RANDOM_STEPS: Final = 30
 _TRANSITIONS_PER_RANDOM_STEP: Final = 20
 _HASH_SEEDS: Final = ("1", "2", "3", "4")
@@ -94,7 +97,7 @@ def search_paths(spec: PreparedSpec, options: Options, observer: ProgressObserve
     deadline = Deadline.start(limits, observer)
     # A violation counts only after its replay, so none is passed on earlier.
     own = replace(options, limits=limits, on_violation=None)
-    search = _PathSearch(model, own, deadline, spec)
+    search = _PathSearch(model, own, deadline, spec, observer)
     with model.activate():
         result = conclude(search.find_violations(), deadline)
     reason = Reason.MERGED if result.is_search_finished else result.stopped or Reason.MERGED
@@ -103,6 +106,8 @@ def search_paths(spec: PreparedSpec, options: Options, observer: ProgressObserve
         notes.append(f"states that hold a {quote_names(unreadable)} were never merged")
     if reason is Reason.MERGED and (unreached := search.claims.unreached_covers()):
         notes.append(f"no path was found to {quote_names(unreached)}")
+    if not any(claim.has_violation for claim in result.properties):
+        notes += search.usage.warnings(is_finished=reason is Reason.MERGED)
     note = "; ".join(filter(None, notes)) or None
     result = replace(result, note=note, assumptions=check_assumptions(spec.program))
     is_pruned = relative_to_constraints(result, model.module, ()).cutoff is Reason.CONSTRAINT
@@ -150,20 +155,32 @@ class _PathSearch(SequentialBFS):
     """The BFS, followed by random paths.  A new interpreter replays the hits."""
 
     def __init__(
-        self, model: PathModel, options: Options, deadline: Deadline, spec: PreparedSpec
+        self,
+        model: PathModel,
+        options: Options,
+        deadline: Deadline,
+        spec: PreparedSpec,
+        observer: ProgressObserver | None,
     ) -> None:
         self.claims = model.claims(options.properties)
         super().__init__(model, self.claims, options, deadline)
-        self._paths, self._spec = model, spec
+        self._paths, self._spec, self._early_observer = model, spec, observer
         self._targets: dict[PathState | None, list[PathState]] = {None: self._initial}
         self._note: str | None = None
         self.has_wrong_merges = False
+        self.usage = Usage([action.name for action in model.signature.actions])
 
     def on_state(self, state: PathState, /) -> None:
         self._paths.plan(state)
+        self.usage.add_state(self._paths.instance_at(state).loops())
+        if len(state.path) == _LONG_PATH and (observer := self._early_observer):
+            self._early_observer = None
+            for warning in self.usage.warnings(is_finished=False):
+                observer(Progress(0, 0, 0, 0, 0.0, warning))
 
     def on_expanded(self, state: PathState, edges: list[tuple[int, PathState]], /) -> None:
         self._targets[state] = [target for _, target in edges]
+        self.usage.add_steps([action for action, _ in edges])
 
     def find_violations(self) -> Result:
         """Search, and replay the hits.  Those that do not recur are dropped, with a note."""

@@ -8,6 +8,9 @@ invents none.  So a search of this model is never exhaustive: see `runner/driver
     model       the `Model`: enumerates the moves of a state, and evaluates its claims
     runs        one instance that follows a path
     keys        the key of a live object graph, including suspended frames
+    identity_hashes
+                repeatable orders for sets of plain objects
+    usage       warnings about actions and timers that a search has not exercised
     display     the fields of a live instance as the values of a trace
 
 `TransitionSystem` refuses such a program, so no analysis can use it by accident.

@@ -27,6 +27,7 @@ from types import (
 )
 from typing import Final
 
+from modelcheck.engines.python.paths.identity_hashes import hashes_identity
 from modelcheck.engines.python.paths.keys import read_slot, slots_of
 from modelcheck.engines.python.value_conversion import format_exception, to_value
 from modelcheck.ir import values as val
@@ -79,7 +80,7 @@ class Display:
 
     def value(self, obj: PyObject, place: str = "") -> Value:
         """Return an object as it is shown at `place`; by default, as an argument or a choice."""
-        has_own_hash = class_of(obj).__hash__ not in (None, object.__hash__)
+        has_own_hash = class_of(obj).__hash__ is not None and not hashes_identity(class_of(obj))
         if has_own_hash or obj is None or is_a(obj, Sort):  # It may be an immutable value.
             with suppress(TypeError, RecursionError):
                 return to_value(obj)

@@ -3,7 +3,7 @@
 Nothing is copied, so an object need only be readable.  The key is unsound, since it omits:
 
 - globals and class attributes, of which it has only the identity;
-- the order of sets, addresses, tracebacks and loggers;
+- the order of most sets, addresses, tracebacks, loggers and a class's `_IGNORED_BY_KEYS`;
 - whatever `gc.get_referents` does not show of a frame.  On Python 3.15, that includes the position
   of a `for` loop in a list, a tuple or a string.
 
@@ -22,6 +22,7 @@ import decimal
 import functools
 import gc
 import hashlib
+import inspect
 import io
 import itertools
 import logging
@@ -30,12 +31,14 @@ import operator
 import re
 import struct
 import threading
+import traceback
 import types
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import MISSING
 from typing import Final, TypeAlias
 
+from modelcheck.engines.python.paths.identity_hashes import has_constant_hash
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.runtime.structure import PyObject
 
@@ -150,6 +153,7 @@ _READERS: Final[Mapping[type, _Reader]] = {
     **dict.fromkeys((types.CellType, types.MappingProxyType, types.GenericAlias), gc.get_referents),
     # Others
     **dict.fromkeys((object, types.SimpleNamespace, types.TracebackType), _nothing),
+    traceback.StackSummary: _nothing,
     **dict.fromkeys(_EXCEPTIONS, _attributes("args", "__cause__", "__context__")),
     OSError: _attributes("args", "__cause__", "__context__", "filename"),
     StopIteration: _attributes("value"),
@@ -217,9 +221,12 @@ def _reader(cls: type) -> _Reader:
     has_dict = base not in _WITHOUT_DICT and any("__dict__" in vars(each) for each in cls.__mro__)
     if not (slots or has_dict):
         return read_base
+    ignored = inspect.getattr_static(cls, "_IGNORED_BY_KEYS", ())
 
     def read(obj: PyObject) -> Sequence[PyObject]:
         attributes = object.__getattribute__(obj, "__dict__") if has_dict else {}
+        if ignored:
+            attributes = {name: part for name, part in attributes.items() if name not in ignored}
         in_slots = [read_slot(slot, obj) for slot in slots]
         return *attributes, *attributes.values(), *in_slots, *read_base(obj)
 
@@ -239,6 +246,8 @@ class Fingerprinter:
         self._reader = functools.lru_cache(4096)(_reader)
         self.unreadable: set[str] = set()
         """The names of the classes that have left a graph without a key."""
+        self.ordered_by_address: set[str] = set()
+        """The names of the classes that have given a set an order that no run repeats."""
 
     def key(self, *roots: object) -> bytes | None:
         """Return the key of all that `roots` reach, or `None` if a part cannot be read.
@@ -292,6 +301,18 @@ class Fingerprinter:
                 add((type(obj), *self._reader(type(obj))(obj)))
             else:
                 members = sets.popleft()
-                is_sorted = len(members) > 1 and depth < _MAX_SET_NESTING
+                is_sorted = depth < _MAX_SET_NESTING and self._ignores_order(members)
                 add(sorted(members, key=rank) if is_sorted else members)
         return tokens
+
+    def _ignores_order(self, members: _SetMembers) -> bool:
+        """Return whether to sort a set.  If all hashes are 0, it has the order of its history."""
+        if len(members) <= 1:
+            return False
+        new = {type(each) for each in members if id(each) not in self._pinned} - _SCALARS
+        self.ordered_by_address.update(cls.__name__ for cls in new if _hashes_address(cls))
+        return not all(map(has_constant_hash, members))
+
+
+def _hashes_address(cls: type) -> bool:
+    return cls.__hash__ is object.__hash__ or cls in {types.MethodType, types.BuiltinMethodType}

@@ -23,6 +23,7 @@ from modelcheck.engines.claim_hits import Hit, is_selected
 from modelcheck.engines.model import INIT_ACTION, Claims, Model, Signature, StepError, Transition
 from modelcheck.engines.python.choice_enumeration import OutOfBounds
 from modelcheck.engines.python.loaded_spec import Program
+from modelcheck.engines.python.paths.identity_hashes import IdentityHashes
 from modelcheck.engines.python.paths.keys import Fingerprinter
 from modelcheck.engines.python.paths.runs import Blueprint, Move, NeedsOtherStates, Run
 from modelcheck.engines.python.spec_model import module_signature
@@ -38,6 +39,8 @@ from modelcheck.runtime.structure import PyObject, sort_key
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
+from modelcheck.source.quoting import quote_names
+from modelcheck.source.span import Span
 
 _T = TypeVar("_T")
 
@@ -84,6 +87,7 @@ class PathModel(Model):
         """The latest path with its instance, until a step or a claim has used that."""
         self._planned: dict[Path, list[Move]] = {}
         self._run_count = 0
+        self._hashes = IdentityHashes()
         control: PyObject = description.control
         control.key = _sort_key  # The usual key would not end on a cycle.
         description.caches.subscribe(lambda _: None, ())  # Later caches are CPython's own.
@@ -106,7 +110,11 @@ class PathModel(Model):
         gc.disable()
         sys.unraisablehook = lambda _: None
         try:
-            with scope, warnings.catch_warnings(action="ignore", category=RuntimeWarning):
+            with (
+                scope,
+                warnings.catch_warnings(action="ignore", category=RuntimeWarning),
+                self._hashes.activate(),
+            ):
                 try:
                     yield
                 finally:
@@ -140,11 +148,17 @@ class PathModel(Model):
             raise
         except BaseException as error:  # noqa: BLE001  # user code may raise anything
             span = self._locator.raised_at(error) or method.span
-            diagnostic = errors.Nondeterminism(
-                method.name, _NOT_REPEATABLE, _NOT_REPEATABLE_HINT, span=span
-            )
-            raise SpecError(diagnostic) from None
+            raise self._not_repeatable(method, span) from None
         return run
+
+    def _not_repeatable(self, method: MethodDescription, span: Span) -> SpecError:
+        hint = _NOT_REPEATABLE_HINT
+        if classes := sorted(self.fingerprinter.ordered_by_address):
+            hint = (
+                f"a set of {quote_names(classes)} objects has another order in each run, so make"
+                f" it a dict or a list; otherwise {hint}"
+            )
+        return SpecError(errors.Nondeterminism(method.name, _NOT_REPEATABLE, hint, span=span))
 
     def instance_at(self, state: PathState) -> Run:
         """Return an instance in a state, to be read: the one that has just reached it, if any."""
@@ -322,8 +336,7 @@ class PathModel(Model):
             steps = self.trace(path).steps
         if len(steps) < len(path):
             method = self._blueprint.method(path[len(steps)].action)
-            hint, span = _NOT_REPEATABLE_HINT, method.span
-            raise SpecError(errors.Nondeterminism(method.name, _NOT_REPEATABLE, hint, span=span))
+            raise self._not_repeatable(method, method.span)
         return steps[-1] if steps else NO_INITIAL_STATE
 
     def claims(self, names: frozenset[str] | None, /) -> PathClaims:
@@ -369,10 +382,22 @@ class PathClaims(Claims):
     def check_deadlock(self, state: PathState, /) -> list[Hit]:
         by_final = [self._hits(final, state) for final in self._finals]
         if not all(by_final):
-            return []
+            return self._unretrieved(state)
         raised = [hit for hits in by_final for hit in hits if hit.raiser]
         is_wanted = is_selected("deadlock", self._names)
         return raised or ([Hit("deadlock", ClaimKind.DEADLOCK)] if is_wanted else [])
+
+    def _unretrieved(self, state: PathState) -> list[Hit]:
+        """Return the hit of an exception that a task still keeps when the program ends."""
+        model, run = self._model, self._model.instance_at(state)
+        for loop in run.loops():
+            outcome = model.attempt(
+                model.description.init, partial(run.call, loop.raise_unretrieved)
+            )
+            if isinstance(outcome, StepError):
+                message = f"nobody retrieves a task's {outcome.message}"
+                return [Hit("evaluation", ClaimKind.EVALUATION, (), message)]
+        return []
 
     def _hits(self, claim: Claim, state: PathState) -> list[Hit]:
         """Return the first binding for which a claim raises or is false, or a cover is true."""

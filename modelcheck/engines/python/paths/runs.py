@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import ExitStack
 from contextvars import Context
 from copy import deepcopy
 from operator import attrgetter
@@ -56,11 +58,21 @@ class Blueprint:
         self.with_counters = [
             name for name, hint in hints.items() if any(part.cls is Counter for part in hint.walk())
         ]
+        self.with_loops = [
+            name
+            for name, hint in hints.items()
+            if any(_is_loop_class(part.cls) for part in hint.walk())
+        ]
 
     def method(self, action: int) -> MethodDescription:
         """Return the action with this index, or `@init`."""
         description = self.description
         return description.init if action == INIT_ACTION else description.actions[action]
+
+
+def _is_loop_class(cls: object) -> bool:
+    """Recognise `EventLoop` by a method, since each execution of a spec has its own copy."""
+    return hasattr(cls, "raise_unretrieved")
 
 
 def _field_hints(owner: ObjectDescription) -> Iterator[tuple[str, TypeHint]]:
@@ -113,7 +125,11 @@ class Run:
         Raises: `Disabled`; `OutOfBounds`; what the method raises.
         """
         method, arguments = self.begin(move)
-        self.call(method.function, self.owner(method), *arguments)
+        with ExitStack() as stack:
+            for loop in self.loops():
+                if loop._defers_input or loop._patience < math.inf:  # noqa: SLF001
+                    stack.enter_context(loop._around_action())  # noqa: SLF001
+            self.call(method.function, self.owner(method), *arguments)
         self._script = None
         for name in self._blueprint.with_counters:
             self._drop_zero_counts(name)
@@ -146,13 +162,21 @@ class Run:
 
     def display(self) -> Display:
         """Return the display of the fields that are set."""
+        return Display(self.instance, self._assigned(self._blueprint.field_names))
+
+    def loops(self) -> list[PyObject]:
+        """Return the `EventLoop`s in the fields."""
+        fields = self._assigned(self._blueprint.with_loops).values()
+        return [obj for obj in fields if _is_loop_class(type(obj))]
+
+    def _assigned(self, names: Iterable[str]) -> dict[str, PyObject]:
         fields: dict[str, PyObject] = {}
-        for name in self._blueprint.field_names:
+        for name in names:
             try:
                 fields[name] = attrgetter(name)(self.instance)
             except AttributeError:  # `@init` is still running.
                 continue
-        return Display(self.instance, fields)
+        return fields
 
     # Arguments and choices
 
