@@ -64,9 +64,11 @@ class IdentityHashes:
         objects = gc.get_objects()
         classes = [each for each in objects if issubclass(type(each), type)]
         plain = [*filter(_is_plain, classes)]
-        plain_ids = {*map(id, plain)}
-        heirs = {id(cls) for cls in classes if not plain_ids.isdisjoint(map(id, cls.__mro__))}
-        older = {id(each): each for each in objects if id(type(each)) in heirs}
+        # A metaclass may define `__eq__`, and `id` is slow, since it calls the audit hooks.
+        address = object.__hash__
+        changed = {*map(address, plain)}
+        heirs = {address(cls) for cls in classes if changed & {*map(address, cls.__mro__)}}
+        older = {address(each): each for each in objects if address(type(each)) in heirs}
         for cls in plain:
             method = _constant_hash(cls, older)
             with suppress(TypeError):  # It is written in C.
@@ -85,8 +87,7 @@ def _is_plain(cls: type) -> bool:
 def _constant_hash(cls: PyObject, older: dict[int, object]) -> Callable[[object], int]:
     def constant_hash(obj: PyObject) -> int:
         inherited = super(cls, obj).__hash__()  # A mixin may stand before `str`.
-        is_address = inherited == object.__hash__(obj)
-        return 0 if is_address and id(obj) not in older else inherited
+        return 0 if inherited == object.__hash__(obj) and inherited not in older else inherited
 
     return constant_hash
 
