@@ -116,6 +116,11 @@ class Step:
     """The exception, if the step raises."""
     events: tuple[Event, ...] = ()
     """The step's calls on the spec's histories, such as `deliver`."""
+    stack: tuple[str, ...] = field(default=(), repr=False)
+    """The calls that have led to `error`, outermost first, such as `"Seats.book (seats.py:14)"`.
+
+    It is empty if the spec's method has raised it directly.
+    """
 
 
 @dataclass(frozen=True)
@@ -177,6 +182,8 @@ class Claim:
     """The events that `explanation` mentions."""
     is_hunted: bool = False
     """Whether a hunt found `run`, so that a shorter one may exist."""
+    stack: tuple[str, ...] = field(default=(), repr=False)
+    """The calls that have led to the exception, as in a `Step`."""
 
 
 @dataclass(frozen=True)

@@ -109,6 +109,7 @@ def _convert_claim(outcome: Outcome, result: verdicts.PropertyResult) -> public.
                 run,
                 message,
                 is_hunted=result.verdict.hunt_seed is not None,
+                stack=tuple(map(str, result.verdict.stack)),
             )
             if explanation is None:
                 return claim
@@ -135,6 +136,7 @@ def to_run(trace: Trace, fields: Sequence[str], loop: int | None = None) -> publ
             if step.state is None
             else to_public_binding(tuple(zip(fields, step.state, strict=True))),
             error=step.error,
+            stack=tuple(map(str, step.stack)),
             events=_convert_events(step.events or ()),
         )
         for step in trace.steps

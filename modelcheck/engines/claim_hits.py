@@ -9,7 +9,7 @@ from typing import Generic, NamedTuple, TypeVar
 from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.trace import Binding, Trace
+from modelcheck.semantics.trace import Binding, CallStack, Trace
 from modelcheck.source.frozen import frozen
 
 _Location = TypeVar("_Location")
@@ -36,10 +36,14 @@ class Hit:
     message: str | None = None
     raiser: str | None = None
     unmatched: verdicts.RefinementViolation | None = None
+    stack: CallStack = field(default=(), compare=False, repr=False)
+    """The calls that have led to the error of `raiser`."""
 
     def violation(self, trace: Trace) -> verdicts.Violated:
         """Return the verdict for a trace that ends in this hit."""
-        return verdicts.Violated(trace, self.binding, self.message, self.raiser, self.unmatched)
+        return verdicts.Violated(
+            trace, self.binding, self.message, self.raiser, self.unmatched, claim_stack=self.stack
+        )
 
 
 @frozen(slots=True)

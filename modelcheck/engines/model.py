@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import field
 from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.claim_hits import ClaimInfo, Hit
     from modelcheck.ir.values import Value
     from modelcheck.semantics.results.verdict import AssumptionResult
-    from modelcheck.semantics.trace import State, Step
+    from modelcheck.semantics.trace import CallStack, State, Step
 
 ModelState: TypeAlias = Any
 """A state in the model's own representation: any hashable value but `None` or a `StepError`."""
@@ -36,6 +37,7 @@ class StepError:
 
     message: str
     state: State | None
+    stack: CallStack = field(default=(), compare=False, repr=False, kw_only=True)
 
 
 class Transition(NamedTuple):

@@ -81,9 +81,9 @@ class InterruptLatch:
         """Return whether SIGINT has arrived."""
         return self.is_set
 
-    def raise_if_interrupted(self) -> None:
-        """Raise `KeyboardInterrupt` if SIGINT has arrived, in case the original was swallowed."""
-        if self.is_set:
+    def raise_if_interrupted(self, allowed: int = 0) -> None:
+        """Raise `KeyboardInterrupt` after more than `allowed` signals, in case it was swallowed."""
+        if self.is_set and self.count > allowed:
             raise KeyboardInterrupt
 
     @contextmanager

@@ -159,6 +159,7 @@ class Child(Generic[_T]):
         is_interruptible: bool = True,
         output: IO[bytes] | None = None,
         environment: Mapping[str, str] | None = None,
+        allowed_interrupts: int = 0,
     ) -> None:
         """Start the child.
 
@@ -166,9 +167,10 @@ class Child(Generic[_T]):
         Any other ignores it, and the parent raises `KeyboardInterrupt` as usual.
         With `output`, the child is always spawned, has no standard input, and prints to that file.
         It then has the `environment`, by default this process's.
-        Raises: `KeyboardInterrupt` after an earlier Ctrl-C; `OSError` if no process can start.
+        Raises: `KeyboardInterrupt` if Ctrl-C has come more often than `allowed_interrupts`;
+        `OSError` if no process can start.
         """
-        interrupts.current_latch().raise_if_interrupted()
+        interrupts.current_latch().raise_if_interrupted(allowed_interrupts)
         self._is_interruptible = is_interruptible
         self._message: tuple[str, Any] | None = None
         """The next message for `results`, once it has been received."""

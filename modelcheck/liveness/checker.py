@@ -326,7 +326,7 @@ def _evaluation_error_result(
     states = [reached.state(ancestor) for ancestor in reached.path(state_id)]
     if raised.after != raised.before:
         states.append(raised.after)
-    verdict = Violated(trace_through(system, states), (), raised.message, raised.name)
+    verdict = raised.violation(trace_through(system, states))
     return PropertyResult("evaluation", ClaimKind.EVALUATION, verdict)
 
 

@@ -45,7 +45,9 @@ class AbstractFairness:
         """
         image = self.refined.abstract_state(after)
         if isinstance(image, MappingError):
-            raise temporal_claims.PropositionError(self.refined.name, before, after, image.message)
+            raise temporal_claims.PropositionError(
+                self.refined.name, before, after, image.message, image.stack
+            )
         return image
 
     def claims_to_check(

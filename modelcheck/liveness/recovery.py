@@ -31,6 +31,7 @@ from typing import Final, Protocol, TypeAlias
 
 from modelcheck.engines.model import StepError
 from modelcheck.engines.options import Options
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.parameter_domains import Arguments
@@ -244,7 +245,7 @@ def _evaluation_error(
         condition.is_true_in(path[-1])
     except PropositionError as raised:
         trace = trace_through(condition.system, path)
-        verdict = Violated(trace, condition.binding, raised.message, raised.name)
+        verdict = raised.violation(trace, condition.binding)
         return PropertyResult(ClaimKind.EVALUATION.value, ClaimKind.EVALUATION, verdict)
     message = f"replay does not reproduce the error in {condition.claim.name}"
     raise InternalError(message)
@@ -281,7 +282,9 @@ class RecoveryCondition:
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{self.claim.name} raises {describe_exception(error, self._method)}"
-            raise PropositionError(self.claim.name, state, state, message) from None
+            raise PropositionError(
+                self.claim.name, state, state, message, call_stack(error)
+            ) from None
 
 
 class ForwardSearch:

@@ -126,6 +126,8 @@ class ExecutedModule:
     """Executes the file again, with the same parameters."""
     compile_instrumented: Callable[[Instrumentation], dict[str, CodeType]] = field(repr=False)
     """Returns the code that would run, by module name, beginning with the file's own."""
+    earlier_packages: frozenset[str] = field(repr=False)
+    """The top-level modules that the process had imported before it executed the file."""
 
     @property
     def import_scope(self) -> AbstractContextManager[None]:
@@ -183,6 +185,7 @@ class ModuleRunner:
         module = empty_module(self.name, self.path)
         vars(module).update(self.instrumentation.globals)
         linecache.checkcache(str(self.path))
+        earlier_packages = frozenset(name.partition(".")[0] for name in [*sys.modules])
         try:
             modules = import_hooks.run_module(
                 code,
@@ -217,6 +220,7 @@ class ModuleRunner:
             external,
             lambda other: replace(self, instrumentation=other).run(values, limit_s),
             partial(self._compile_all, values, modules),
+            earlier_packages,
         )
 
     def _compile_all(

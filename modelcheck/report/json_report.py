@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from modelcheck.semantics.results.state_analysis import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import Result
-    from modelcheck.semantics.trace import Binding, Event, Raised, State, Step, Trace
+    from modelcheck.semantics.trace import Binding, CallStack, Event, Raised, State, Step, Trace
 
 SCHEMA = "modelcheck/1"
 
@@ -247,6 +247,7 @@ def _property_json(claim_result: verdicts.PropertyResult, module: Typed) -> dict
             }
             if message is not None:
                 entry["message"] = message
+                entry |= _stack_json(claim_result.verdict.stack)
             if claim_result.verdict.hunt_seed is not None:
                 entry["shortest"] = False
             entry |= explanation_json(claim_result)
@@ -478,7 +479,12 @@ def _step_json(number: int, step: Step, fields: list[str]) -> dict[str, Json]:
         entry["events"] = [_event_json(event) for event in step.events]
     if step.raised:
         entry["raised"] = [*map(_raised_json, step.raised)]
-    return entry if step.error is None else entry | {"error": step.error}
+    return entry if step.error is None else entry | {"error": step.error} | _stack_json(step.stack)
+
+
+def _stack_json(stack: CallStack) -> dict[str, Json]:
+    frames: list[Json] = [{"function": x.function, "file": x.file, "line": x.line} for x in stack]
+    return {"stack": frames} if frames else {}
 
 
 def _raised_json(raised: Raised) -> Json:

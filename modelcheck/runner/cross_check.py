@@ -32,6 +32,7 @@ from modelcheck.crosscheck.paths import Goal, Invariant, Path
 from modelcheck.crosscheck.sampling import Budget, Sampler
 from modelcheck.crosscheck.values import are_same, format_plain
 from modelcheck.engines.options import ALL_TRANSITIONS
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.value_conversion import (
     describe_exception,
@@ -613,7 +614,9 @@ class _CrossCheck:
         verdict = verdicts.Violated(traces.Trace(tuple(steps)), binding, steps[-1].error)
         if error is not None and raiser is not None:
             message = f"{raiser} raises {describe_exception(error, live.method(raiser))}"
-            verdict = replace(verdict, message=message, raising_claim=raiser)
+            verdict = replace(
+                verdict, message=message, raising_claim=raiser, claim_stack=call_stack(error)
+            )
         self._set_refuted(name, verdict)
 
     def _set_refuted(self, name: str, verdict: verdicts.Violated) -> None:
@@ -632,7 +635,9 @@ class _CrossCheck:
         choices = tuple(_to_value(self._spec.program, obj, OPAQUE) for obj in call.chosen)
         if call.error is not None:
             message = describe_exception(call.error, live.method(move.action))
-            return traces.Step(move.action, binding, choices, None, message)
+            return traces.Step(
+                move.action, binding, choices, None, message, stack=call_stack(call.error)
+            )
         if (
             before
             and self._module.has_bodies

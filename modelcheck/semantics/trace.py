@@ -24,7 +24,7 @@ class Step:
     `error` says why.  An out-of-bounds state is kept along with its `error`.  `events` has the
     calls on the spec's histories, or `None` if they were not recorded.  `raised` has the
     exceptions other than `error`, if they were recorded.  `shown` has the text and the value in
-    `state` of each expression of `--show`.
+    `state` of each expression of `--show`.  `stack` has the calls that have led to `error`.
     """
 
     action: str | None
@@ -35,6 +35,23 @@ class Step:
     events: tuple[Event, ...] | None = field(default=None, compare=False, repr=False)
     raised: tuple[Raised, ...] = field(default=(), compare=False, repr=False)
     shown: Binding = field(default=(), compare=False, repr=False)
+    stack: CallStack = field(default=(), compare=False, repr=False)
+
+
+@frozen(slots=True)
+class StackFrame:
+    """A line of a running function.  `file` is relative to the folder from which it is imported."""
+
+    function: str
+    file: str
+    line: int
+
+    def __str__(self) -> str:
+        return f"{self.function} ({self.file}:{self.line})"
+
+
+CallStack: TypeAlias = tuple[StackFrame, ...]
+"""The calls in the user's code, outermost first; empty if the spec's method itself has raised."""
 
 
 @frozen(slots=True)

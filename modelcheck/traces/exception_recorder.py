@@ -11,11 +11,11 @@ from dataclasses import replace
 from traceback import walk_tb
 from types import FrameType
 
+from modelcheck.engines.python.call_stack import is_user_code
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep, replay_trace
-from modelcheck.lang.order import is_standard_namespace
 from modelcheck.runtime.failed_guards import CodeLine, RaiseNote, exception_observer
 from modelcheck.semantics.trace import Raised, Step, Trace
 from modelcheck.traces.debugger_setup import DebugCall, prepare_steps
@@ -43,12 +43,6 @@ def record_exceptions(program: Program, step: Step, call: DebugCall) -> tuple[Ra
     return tuple(dict.fromkeys(observer.raised)) if is_same_run else ()
 
 
-def _is_user_code(frame: FrameType) -> bool:
-    package = frame.f_globals.get("__name__", "").partition(".")[0]
-    is_library = package == "modelcheck" or is_standard_namespace(frame.f_globals)
-    return not is_library and not frame.f_code.co_filename.startswith("<")
-
-
 class _Observer:
     """Collects the exceptions of one step."""
 
@@ -64,7 +58,7 @@ class _Observer:
     ) -> None:
         place = self._place(frame, ("", frame.f_lineno))
         for inner, line in walk_tb(error.__traceback__):  # The last one in the user's code wins.
-            if _is_user_code(inner):
+            if is_user_code(inner):
                 place = self._place(inner, ("", line))
         text = ObjectFormatter({})(error).removesuffix("()")
         self._held[frame, variable] = len(self.raised)

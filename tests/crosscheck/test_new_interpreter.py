@@ -464,6 +464,54 @@ def test_a_value_that_varies_among_processes_changes_no_verdict(library, claim, 
     assert (done.code, summary(done)["differs"]) == (code, False)
 
 
+ASKS_FOR_CLICK = """
+import sys
+STYLE = "colour" if "click" in sys.modules else "plain"
+def read(): return STYLE
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("few_controls")
+@pytest.mark.parametrize(("claim", "code"), [("!= 0", 0), ("!= 'colour'", 12), ("!= 'plain'", 12)])
+def test_a_library_that_notices_the_imports_of_the_checker_gets_a_verdict(claim, code, spec, mc):
+    invariant = f"@invariant\ndef claim(self): return self.seen {claim}\n"
+    done = mc("check", spec(STORES, invariant, library=ASKS_FOR_CLICK))
+    assert done.code == code
+    gap = "not all was compared in a new interpreter: a step depends on which other modules"
+    assert (gap in done.flat) == ("plain" not in claim)
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("few_controls")
+def test_a_difference_in_the_imports_hides_no_other(spec, check):
+    styled = """
+        style: str = mailroom.STYLE  # Every path differs, and the shortest only in this.
+        @action
+        def leave(self, door: Literal[4, 5, 6, 7, 8, 9]):
+            require(self.phase == 0)
+            self.phase = door
+    """
+    top = "from typing import Literal"
+    done = check(spec(styled, HIDES, TRIVIAL, library=MAILROOM + ASKS_FOR_CLICK, top=top))
+    assert (done.code, done.json["cross_check"]["disagreement"]["subject"]) == (20, "seen")
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("few_controls")
+def test_a_module_that_another_branch_imports_is_hidden_state(spec, check, write, monkeypatch):
+    write("site-packages/stamps.py")
+    monkeypatch.setitem(sys.modules, "stamps", None)
+    del sys.modules["stamps"]  # and again after the test
+    library = """
+        import sys
+        def post(): import stamps
+        def has_mail(): return "stamps" in sys.modules
+    """
+    done = check(spec(INVENTS, NEVER_FULL, library=library))
+    assert (done.code, summary(done)["differs"]) == (20, True)
+
+
 @pytest.mark.thorough
 def test_a_violation_that_needs_the_seed_of_the_search_recurs_under_it(spec):
     script = f"{ORDER}\nprint(read())"

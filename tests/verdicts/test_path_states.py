@@ -2,6 +2,8 @@
 
 import io
 import json
+import os
+import signal
 import sys
 from textwrap import dedent, indent
 
@@ -9,6 +11,7 @@ import pytest
 from support.fixtures import ABANDONS_TASKS
 
 from modelcheck import check
+from modelcheck.host import supervisor
 from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers import paths
 
@@ -437,3 +440,54 @@ def test_a_trace_can_be_replayed_after_an_edit_that_moves_lines(mc, write):
     assert mc("replay", spec, trace).code == 0
     repaired = mc("replay -p SAFE=true", spec, trace)
     assert (repaired.code, "step 3" in repaired.flat) == (12, True)
+
+
+# --- Ctrl-C
+
+
+def interrupt_before(monkeypatch, owner, method):
+    original = getattr(owner, method)
+
+    def interrupted(*arguments):
+        signal.raise_signal(signal.SIGINT)
+        return original(*arguments)
+
+    monkeypatch.setattr(owner, method, interrupted)
+
+
+def test_one_ctrl_c_keeps_the_trace_of_a_violation(mc, write, monkeypatch):
+    interrupt_before(monkeypatch, paths, "_replay_in_new_interpreter")
+    done = mc("check --json", write("bank.py", BANK))
+    assert (done.code, done.json["properties"][0]["depth"]) == (12, 6)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it sends a signal")
+def test_a_ctrl_c_that_kills_the_starting_interpreter_keeps_the_trace(mc, write, monkeypatch):
+    spawn = supervisor._spawn  # noqa: SLF001
+
+    def spawn_and_interrupt_both(*arguments):
+        monkeypatch.setattr(supervisor, "_spawn", spawn)
+        process = spawn(*arguments)
+        process.send_signal(signal.SIGINT)
+        signal.raise_signal(signal.SIGINT)
+        return process
+
+    monkeypatch.setattr(supervisor, "_spawn", spawn_and_interrupt_both)
+    assert mc("check", write("bank.py", BANK)).code == 12
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it sends a signal")
+def test_a_second_ctrl_c_ends_the_replay_and_its_process(mc, write, monkeypatch):
+    pids = []
+
+    def interrupt(child):
+        pids.append(child.pid)
+        signal.raise_signal(signal.SIGINT)
+
+    interrupt_before(monkeypatch, paths, "_replay_in_new_interpreter")
+    monkeypatch.setattr(supervisor.Child, "results", interrupt)
+    done = mc("check", write("bank.py", BANK))
+    assert (done.code, len(pids)) == (20, 1)
+    assert "a violation was found after 6 steps, but not replayed" in done.flat
+    with pytest.raises(ProcessLookupError):
+        os.kill(pids[0], 0)

@@ -154,7 +154,10 @@ class ClaimEvaluator(Claims):
     def _to_hit(self, claim: BoundClaim, outcome: ClaimWitness) -> Hit:
         binding = self._system.to_binding(claim.claim.function.parameters, outcome.arguments)
         if outcome.raised is not None:
-            return Hit("evaluation", ClaimKind.EVALUATION, binding, outcome.raised, claim.name)
+            message, stack = outcome.raised, outcome.stack
+            return Hit(
+                "evaluation", ClaimKind.EVALUATION, binding, message, claim.name, stack=stack
+            )
         return Hit(claim.name, claim.claim.kind, binding)
 
 

@@ -7,6 +7,7 @@ from functools import partial
 from typing import NamedTuple
 
 from modelcheck.engines.claim_hits import is_selected
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import Arguments, all_bindings
@@ -15,6 +16,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.verdict import AssumptionResult
+from modelcheck.semantics.trace import CallStack
 from modelcheck.source.diagnostic import SpecError
 
 
@@ -23,6 +25,7 @@ class ClaimWitness(NamedTuple):
 
     arguments: Arguments
     raised: str | None = None
+    stack: CallStack = ()
 
 
 class BoundClaim:
@@ -56,7 +59,7 @@ class BoundClaim:
             except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
                 if not outcomes:
                     message = f"{self.name} raises {describe_exception(error, method)}"
-                    outcomes.append(ClaimWitness(arguments, message))
+                    outcomes.append(ClaimWitness(arguments, message, call_stack(error)))
             else:
                 return outcomes
 

@@ -12,6 +12,7 @@ from itertools import pairwise
 from math import prod
 from typing import Final
 
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import Arguments, claim_bindings
 from modelcheck.engines.python.temporal_claims import PropositionError
@@ -184,7 +185,9 @@ class FairnessEvaluator:
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{constraint.name} raises {describe_exception(error, method[1])}"
-            raise PropositionError(constraint.name, before, after, message) from None
+            raise PropositionError(
+                constraint.name, before, after, message, call_stack(error)
+            ) from None
         finally:
             context.previous = None
 

@@ -20,6 +20,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.engines.claim_hits import Hit
 from modelcheck.engines.model import INIT_ACTION, StepError
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import (
     InstanceFactory,
     InternedState,
@@ -33,6 +34,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation
+from modelcheck.semantics.trace import CallStack
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
 
@@ -45,6 +47,7 @@ class MappingError:
     """The refinement mapping raised, or produced an invalid abstract state."""
 
     message: str
+    stack: CallStack = ()
 
 
 _AbstractSuccessors: TypeAlias = dict[InternedState, list[int]]
@@ -97,7 +100,8 @@ class RefinementChecker:
     def _check_from_image(self, image: InternedState | None, after: InternedState) -> list[Hit]:
         target = self.abstract_state(after)
         if isinstance(target, MappingError):
-            return [Hit("evaluation", ClaimKind.EVALUATION, (), target.message, self.name)]
+            message, stack = target.message, target.stack
+            return [Hit("evaluation", ClaimKind.EVALUATION, (), message, self.name, stack=stack)]
         if self.allows_abstract_step(image, target):
             return []
         violation = self.describe_violation(image, target)
@@ -123,7 +127,8 @@ class RefinementChecker:
         except OutOfBounds as error:
             return MappingError(f"{self.name} gives no abstract state: {error}")
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
-            return MappingError(f"{self.name} raises {describe_exception(error, self._method)}")
+            message = f"{self.name} raises {describe_exception(error, self._method)}"
+            return MappingError(message, call_stack(error))
 
     def allows_abstract_step(self, before: InternedState | None, after: InternedState) -> bool:
         """Return whether the abstract spec has this step; `before` is `None` for an initial state.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.parameter_domains import Arguments
 from modelcheck.engines.python.transition_system import TransitionSystem
@@ -16,7 +17,8 @@ from modelcheck.passes.temporal_analysis import witness_claim
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import EvaluationError
-from modelcheck.semantics.trace import Binding
+from modelcheck.semantics.results.verdict import Violated
+from modelcheck.semantics.trace import Binding, CallStack, Trace
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
 
@@ -25,13 +27,23 @@ class PropositionError(Exception):
     """An atomic proposition of `name` raised on the step from `before` to `after`."""
 
     def __init__(
-        self, name: str, before: InternedState, after: InternedState, message: str
+        self,
+        name: str,
+        before: InternedState,
+        after: InternedState,
+        message: str,
+        stack: CallStack = (),
     ) -> None:
         super().__init__(message)
         self.name = name
         self.before = before
         self.after = after
         self.message = message
+        self.stack = stack
+
+    def violation(self, trace: Trace, binding: Binding = ()) -> Violated:
+        """Return the verdict for a trace that ends in this error."""
+        return Violated(trace, binding, self.message, self.name, claim_stack=self.stack)
 
 
 class TemporalInstance:
@@ -98,7 +110,7 @@ class TemporalInstance:
             raise
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
             message = f"{self.name} raises {describe_exception(error, self._method)}"
-            raise PropositionError(self.name, before, after, message) from None
+            raise PropositionError(self.name, before, after, message, call_stack(error)) from None
         finally:
             context.previous, context.is_stuttering = None, False
         if not context.has_read_step:

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from modelcheck.engines.model import INIT_ACTION, Branch, BranchRun, StepError, Transition
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import (
     ChoiceEnumerator,
     InstanceFactory,
@@ -162,7 +163,7 @@ class TransitionSystem:
             while pending and runs < limit:
                 arguments, outcomes = bindings[pending[-1]], by_binding[pending[-1]]
                 if isinstance(arguments, DomainError):
-                    raised = StepError(describe_exception(arguments.error, arguments.domain), None)
+                    raised = _step_error(arguments.error, arguments.domain)
                     outcomes.append(Transition(index, arguments.arguments, (), raised))
                 else:
                     outcomes.append(self._run_once(index, body, arguments, state))
@@ -290,7 +291,7 @@ class TransitionSystem:
         index, body, enumerate_bindings = action
         for arguments in enumerate_bindings(view):
             if isinstance(arguments, DomainError):
-                raised = StepError(describe_exception(arguments.error, arguments.domain), None)
+                raised = _step_error(arguments.error, arguments.domain)
                 yield Transition(index, arguments.arguments, (), raised)
             else:
                 yield from self._run_all_choices(index, body, arguments, state)
@@ -368,7 +369,7 @@ class TransitionSystem:
             unchecked = instances.unchecked_values(instance)
             return Transition(index, arguments, context.choices, StepError(str(error), unchecked))
         except Exception as error:  # noqa: BLE001  # any exception is an evaluation error
-            raised = StepError(describe_exception(error, body), None)
+            raised = _step_error(error, body)
             return Transition(index, arguments, context.choices, raised)
         return Transition(index, arguments, context.choices, after)
 
@@ -387,7 +388,9 @@ class TransitionSystem:
             action = declared.name
             binding = self.to_binding(declared.function.parameters, arguments)
         if isinstance(outcome, StepError):
-            return Step(action, binding, choice_values, outcome.state, outcome.message)
+            return Step(
+                action, binding, choice_values, outcome.state, outcome.message, stack=outcome.stack
+            )
         return Step(action, binding, choice_values, self.instances.to_values(outcome))
 
     @staticmethod
@@ -486,3 +489,7 @@ def _state_of_bound_action(action: PyObject, intrinsic: str) -> InternedState:
         message = f"{intrinsic}(...) takes an action of the state that is looked at"
         raise OutsideRunError(message)
     return getattr(owner, STATE_ATTRIBUTE)
+
+
+def _step_error(error: Exception, body: PyObject) -> StepError:
+    return StepError(describe_exception(error, body), None, stack=call_stack(error))

@@ -460,7 +460,7 @@ def _search_lassos(
                     spec.program, candidate.name, candidate.binding, candidate.trace, candidate.loop
                 )
             except PropositionError as error:
-                verdict = Violated(candidate.trace, (), error.message, error.name)
+                verdict = error.violation(candidate.trace)
                 verdicts.setdefault(ClaimKind.EVALUATION.value, verdict)
                 validated = Inconclusive(Reason.EVALUATION)
             if isinstance(validated, tuple):

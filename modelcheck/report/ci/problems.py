@@ -12,6 +12,7 @@ from modelcheck.report.dead_stores import dead_stores
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_span
 from modelcheck.report.notes import python_tier_note
 from modelcheck.report.step_table import format_step
+from modelcheck.report.traces.call_stack import stack_lines
 from modelcheck.report.traces.events import event_lines, visible_changes
 from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Trace, format_binding
@@ -135,6 +136,7 @@ def _violation_problems(outcome: Outcome) -> Iterator[Problem]:
         else:
             text += f", with {format_binding(violated.binding)}" if violated.binding else ""
             text += f": {violated.message or phrases.claim_description(outcome, result)}"
+        text = ", ".join([text, *stack_lines(violated.stack)[:1]])
         span = _violation_span(outcome, result)
         flow = _flow_steps(outcome.module_for_claim(result.name), trace, start)
         yield Problem(outcome.spec, result.kind.value, result.name, text, span, flow)
@@ -165,7 +167,7 @@ def _flow_steps(module: Typed, trace: Trace, loop: int | None) -> tuple[FlowStep
     initial = "; ".join(event_lines(module, trace.steps[0]))
     flow = [FlowStep(module.init.span, f"start: {initial}" if initial else "start")]
     for number, step in enumerate(trace.steps[1:], start=1):
-        changes = [] if step.error is None else [f"error: {step.error}"]
+        changes = [] if step.error is None else [f"error: {step.error}", *stack_lines(step.stack)]
         changes += event_lines(module, step)
         changes += map(str, visible_changes(module, trace.steps[number - 1], step))
         text = f"{number}. {format_step(module, step)}: {'; '.join(changes) or 'nothing changes'}"

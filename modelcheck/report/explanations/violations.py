@@ -34,6 +34,7 @@ from modelcheck.report.explanations.source_text import (
 )
 from modelcheck.report.phrases import binding_lead
 from modelcheck.report.terminal import wrap_words
+from modelcheck.report.traces.call_stack import stack_lines
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import ABSENT, diff_states
 from modelcheck.semantics import state_measures, truth_explanation
@@ -96,7 +97,7 @@ def explain_violation(
                 message = f"bound exceeded: {message}"
             details = formatter.align_values(assertion_lines(verdict.assertion))
             details = details or _explain_claim_error(module, formatter, verdict)
-            return wrap_words(message, width) + details
+            return wrap_words(message, width) + formatter.align_values(_stack(verdict)) + details
         case _:
             return []
 
@@ -125,7 +126,11 @@ def explain_violation_unwrapped(
             return _explain_dead_end(module, formatter, claim, verdict)
         return _explain_invariant(module, formatter, claim, verdict)
     if verdict.assertion is not None:
-        return [Line(0, verdict.message or ""), *assertion_lines(verdict.assertion)]
+        return [
+            Line(0, verdict.message or ""),
+            *_stack(verdict),
+            *assertion_lines(verdict.assertion),
+        ]
     lines = explain_violation(module, sources, claim_result, _UNLIMITED_WIDTH)
     if advice := exceeded_bound_advice(module, verdict.trace):
         lines += [
@@ -254,6 +259,10 @@ def assertion_lines(assertion: FalseGuard | None) -> list[Line]:
     if clauses and clauses[0].text == assertion.text:
         return clauses
     return [Line(2, assertion.text), *(replace(line, indent=4) for line in clauses)]
+
+
+def _stack(violated: Violated) -> list[Line]:
+    return [Line(2, line) for line in stack_lines(violated.stack)]
 
 
 def _explain_claim_error(

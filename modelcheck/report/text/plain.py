@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import format_value
+from modelcheck.report.traces.call_stack import stack_lines
 from modelcheck.semantics.trace import format_binding
 from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.quoting import escape_controls
@@ -36,6 +37,7 @@ def plain_steps(module: Module, trace: Trace, loop: int | None = None) -> str:
                 lines.append(f"     {name} = {text}")
         if step.error is not None:
             lines.append(f"     error: {step.error}")
+            lines += [f"       {line}" for line in stack_lines(step.stack)]
     if loop is not None:
         lines.append(f"loops back to the state after step {loop}")
     return "\n".join(map(escape_controls, lines))

@@ -25,6 +25,7 @@ from modelcheck.engines.python.paths.model import Path, PathModel, PathState
 from modelcheck.engines.python.tier.state.errors import is_about_suspended_code
 from modelcheck.engines.sequential_bfs import SequentialBFS
 from modelcheck.engines.settlement import conclude
+from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import enforced
 from modelcheck.host.supervisor import Child, ChildCrash, single_call, start_environment
 from modelcheck.ir.claims import ClaimKind
@@ -256,23 +257,31 @@ def _replay(model: PathModel, path: Path, hit: Hit) -> tuple[Trace, Hit] | None:
 def _replay_in_new_interpreter(
     spec: PreparedSpec, path: Path, hit: Hit
 ) -> tuple[Trace, Hit] | None:
-    """Like `_replay`, as the first thing that a process runs; try several hash seeds."""
+    """Like `_replay`, as the first thing that a process runs; try several hash seeds.
+
+    It outlasts one Ctrl-C, like any replay of a violation (`engines/settlement.py`).
+    """
     file, _, name = spec.spec.rpartition("::")
     target = spec_loading.Target(FilePath(file), name, text=spec.loaded.file.source.text)
     work = single_call(
         partial(_load_and_replay, target, spec.parameters, spec.loaded.options), path, hit
     )
-    environment = start_environment()
+    environment, latch = start_environment(), current_latch()
+    earlier_interrupts = latch.count
     own_seed = environment.get("PYTHONHASHSEED", "")
     for seed in [own_seed] if own_seed.isdecimal() else _HASH_SEEDS:
         seeded = {**environment, "PYTHONHASHSEED": seed}
         with (
             open(os.devnull, "wb") as null,  # noqa: PTH123  # not a path on Windows
-            Child(work, is_interruptible=False, output=null, environment=seeded) as child,
+            Child(
+                work, is_interruptible=False, output=null, environment=seeded, allowed_interrupts=1
+            ) as child,
         ):
             try:
                 replayed = next(child.results())
             except (ChildCrash, SpecError, ConfigError):
+                if latch.count > earlier_interrupts:  # It kills a child that is still starting.
+                    return _replay_in_new_interpreter(spec, path, hit)
                 return None
         if replayed is not None:
             return replayed

@@ -14,6 +14,7 @@ path needs a process of its own, and a sample has only four.
 The verdict stands, with the line "not all was compared in a new interpreter", if:
 
 - The new interpreters differ among themselves, as when a field holds a process id.
+- A difference vanishes once they have the modules that the search's process had before the spec.
 - The spec cannot be imported a second time, as when a library locks a file.
 - A step cannot be repeated, as when its guard does not offer its argument there, or that is an
   object of a class that the spec does not import by name.

@@ -14,7 +14,7 @@ from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import chdir, contextmanager
 from dataclasses import dataclass, replace
 from importlib.machinery import ModuleSpec, SourceFileLoader
-from importlib.util import module_from_spec, spec_from_file_location
+from importlib.util import LazyLoader, find_spec, module_from_spec, spec_from_file_location
 from pathlib import Path
 from random import Random
 from types import CodeType, ModuleType, new_class
@@ -44,13 +44,14 @@ class Program:
 
     `modules` names the spec's module, and then the user's others.  `codes` has the marshalled code
     that replaces some of their files.  `class_names` has, by module and variable, the names that
-    the loader has qualified.
+    the loader has qualified.  The modules `preloaded` are in `sys.modules` before the spec.
     """
 
     spec: SpecFile
     modules: Sequence[str]
     codes: Mapping[str, bytes]
     class_names: Mapping[tuple[str, str], str]
+    preloaded: Sequence[str] = ()
 
     def serialise(self) -> bytes:
         """Pickle it.  The classes of frames become empty ones, since only their names matter."""
@@ -84,6 +85,7 @@ def follow_paths(
     padding = [*map(bytes, Random(seed).choices(range(200), k=_PADDING_OBJECTS))]  # pyright: ignore[reportUnusedVariable]  # noqa: F841, S311
     program: Program = pickle.loads(serialised)  # noqa: S301  # from our parent
     with _guarded("the import", _IMPORT_LIMIT_S):
+        _import_lazily(program.preloaded)
         module = LiveModule(replace(program.spec, execute=_Importer(program).execute))
         module.spec = program.spec
         live = FirstInstance(module)
@@ -98,6 +100,15 @@ def follow_paths(
             return
         with Child(single_call(follow, path), is_interruptible=False) as fork:
             yield next(fork.results())
+
+
+def _import_lazily(names: Sequence[str]) -> None:
+    """Put top-level modules in `sys.modules`.  One of Python code runs only when it is used."""
+    for name in names:
+        if name not in sys.modules and (spec := find_spec(name)) and spec.loader:
+            spec.loader = LazyLoader(spec.loader)
+            sys.modules[name] = module_from_spec(spec)
+            spec.loader.exec_module(sys.modules[name])
 
 
 @contextmanager

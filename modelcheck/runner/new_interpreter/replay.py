@@ -5,6 +5,10 @@ a field holds.  And a search's hash seed is usually random, so no other process 
 difference therefore counts only if ten interpreters, each with another seed, all show it in the
 same state.  That is paid for only after the first has shown one.  A false invariant needs no such
 control: the steps that lead to it are a counterexample under that interpreter's seed.
+
+A library may also ask what else is imported, as in `"click" in sys.modules`, and the search's
+process has the checker's own dependencies.  So a last control has the modules that were there
+before the spec.  It still lacks all that a step has left behind.
 """
 
 from __future__ import annotations
@@ -14,6 +18,7 @@ import os
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from math import inf
@@ -52,6 +57,7 @@ _SAMPLE_SEEDS: Final = range(1, _SEEDS_FOR_ALL + 2)
 _CONTROL_SEEDS: Final = range(11, 20)
 
 _VARIES: Final = "a step depends on the process, as the order of a set does"
+_IMPORTS: Final = "a step depends on which other modules are imported"
 _BLOCKED: Final = "the import or a step does not end there"
 
 
@@ -75,6 +81,11 @@ class Replayer:
             {name: marshal.dumps(code) for name, code in codes.items()},
             class_names,
         )
+        own = {name.partition(".")[0] for name in self._program.modules}
+        self._with_imports = replace(
+            self._program, preloaded=sorted(executed.earlier_packages - own)
+        )
+        self._depends_on_imports = False
         self._module = module
         self._environment = {
             **start_environment(),
@@ -144,6 +155,11 @@ class Replayer:
                 if outcome.has_finding:
                     return outcome.counterexample or outcome.difference
             self.suspects.remove(None)
+        if self._depends_on_imports and self._program is not self._with_imports:
+            # Those findings may have crowded out one that counts.
+            self._program = self._with_imports
+            self.summary = replace(self.summary, paths=0, steps=0, hash_seeds=())
+            return self.sample(engine, invariants, depth, is_all=is_all)
         return None
 
     def _confirm(self, path: Path, outcome: Outcome, seed: int) -> Outcome:
@@ -168,7 +184,17 @@ class Replayer:
                 return control
             if _essence(control) != _essence(outcome):
                 return self._undecided(_VARIES)
-        return Outcome(outcome.length, outcome.difference)
+        control = self._run_with_imports(path._replace(invariants=()), seed)
+        if control.is_as_expected:
+            self._depends_on_imports = True
+            return self._undecided(_IMPORTS)
+        return Outcome(outcome.length, control.difference or outcome.difference)
+
+    def _run_with_imports(self, path: Path, seed: int) -> Outcome:
+        """Like `_run_alone`, beside the modules that the search's process had before the spec."""
+        control = copy(self)  # If it fails, that is no gap in the comparison.
+        control._program = self._with_imports  # noqa: SLF001
+        return control._run_alone(path, seed)  # noqa: SLF001
 
     def _run_alone(self, path: Path, seed: int) -> Outcome:
         """Return the outcome of a path in an interpreter that has not forked."""

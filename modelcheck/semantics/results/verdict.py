@@ -14,6 +14,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.semantics.trace import CallStack
 from modelcheck.source.diagnostic import Diagnostic, InternalError
 from modelcheck.source.frozen import frozen
 
@@ -273,6 +274,13 @@ class Violated:
     """For a claim without IR that one element makes false, the clauses that lead to it."""
     hunt_seed: int | None = None
     """The seed of the hunt that found the trace, which then need not be a shortest one."""
+    claim_stack: CallStack = field(default=(), compare=False, repr=False)
+    """The calls that have led to the error of `raising_claim`."""
+
+    @property
+    def stack(self) -> CallStack:
+        """The calls that have led to the evaluation error, in a claim or in the last step."""
+        return self.claim_stack or self.trace.steps[-1].stack
 
     @property
     def has_cycle(self) -> bool:

@@ -15,7 +15,7 @@ import sys
 import warnings
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from typing import Final, TypeAlias, TypeVar, cast
 
@@ -172,7 +172,7 @@ class PathModel(Model):
         except OutOfBounds as error:
             return StepError(str(error), ())  # `trace` fills in the state.
         except BaseException as error:  # noqa: BLE001  # user code may raise anything
-            return StepError(self._locator.describe(error, method.span.path), None)
+            return self._locator.step_error(error, method.span.path)
 
     def _take(self, run: Run, move: Move) -> bool | StepError | None:
         """Make a move that may not complete; return `True` if it does."""
@@ -223,7 +223,7 @@ class PathModel(Model):
             step = partial(Step, name, arguments, tuple(labels[len(parameters) :]))
             if isinstance(outcome, StepError):
                 state = None if outcome.state is None else run.display().state()
-                steps.append(step(state, outcome.message))
+                steps.append(step(state, outcome.message, stack=outcome.stack))
                 break
             steps.append(step(run.display().state(), None))
         self._last = path, run
@@ -390,6 +390,7 @@ class PathClaims(Claims):
                 binding = tuple(zip(names, map(run.display().value, arguments or ()), strict=False))
                 if isinstance(outcome, StepError):
                     message = f"{claim.name} raises {outcome.message}"
-                    return [Hit("evaluation", ClaimKind.EVALUATION, binding, message, claim.name)]
+                    hit = Hit("evaluation", ClaimKind.EVALUATION, binding, message, claim.name)
+                    return [replace(hit, stack=outcome.stack)]
                 return [Hit(claim.name, claim.kind, binding)]
         return []

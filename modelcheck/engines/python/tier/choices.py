@@ -27,6 +27,8 @@ from types import FrameType
 from typing import Final, NamedTuple, TextIO
 
 from modelcheck.bounds import is_within_bounds
+from modelcheck.engines.model import StepError
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import ActionContext
 from modelcheck.engines.python.tier.instances import PythonTierInstances, StateWasRead
 from modelcheck.engines.python.tier.state import errors
@@ -298,6 +300,10 @@ class Locator:
         if is_a(key, (float, bytes)):  # `format_exception` shows only the values of the language
             text = f"KeyError: there is no key {key!r}"
         return f"{text} (line {span.line})" if span else text
+
+    def step_error(self, error: BaseException, path: str) -> StepError:
+        """Return the outcome of a method in the file `path` that has raised `error`."""
+        return StepError(self.describe(error, path), None, stack=call_stack(error))
 
     def rejection(self, error: BaseException, step: str, default: Span) -> SpecError:
         """Return the rejection for one of `REJECTING_EXCEPTIONS`."""

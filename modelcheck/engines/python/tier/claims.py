@@ -32,6 +32,7 @@ from itertools import chain, count
 from types import CoroutineType
 from typing import Final, NamedTuple, NoReturn
 
+from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState, OutOfBounds
 from modelcheck.engines.python.claims import BoundClaim, ClaimWitness
 from modelcheck.engines.python.state_proxies import STATE_ATTRIBUTE
@@ -475,7 +476,8 @@ class PythonTierClaim(BoundClaim):
                 is_skipped = labels and isinstance(error, Disabled)
                 if not is_skipped:
                     text = self._runner.locator.describe(error, callee.method.span.path)
-                    outcomes.append(ClaimWitness(labels, f"{self.name} raises {text}"))
+                    message = f"{self.name} raises {text}"
+                    outcomes.append(ClaimWitness(labels, message, call_stack(error)))
         return outcomes
 
 

@@ -336,8 +336,8 @@ class MethodRunner:
         """
         chooser, labels = self.chooser, binding.labels
         if binding.error is not None:
-            message = self.locator.describe(binding.error, callee.method.span.path)
-            out.append(Transition(callee.index, labels, (), StepError(message, None)))
+            failure = self.locator.step_error(binding.error, callee.method.span.path)
+            out.append(Transition(callee.index, labels, (), failure))
             return
         chooser.script.clear()
         while True:
@@ -459,7 +459,7 @@ class MethodRunner:
             return StepError(str(error), self.instances.unchecked_values(instance))
         if issubclass(type(error), choices.REJECTING_EXCEPTIONS):
             raise self.locator.rejection(error, callee.describe(binding.labels), span) from None
-        return StepError(self.locator.describe(error, span.path), None)
+        return self.locator.step_error(error, span.path)
 
     def _note_new_sharing(
         self, callee: Callee, binding: Binding, state: InternedState | None, after: InternedState

@@ -158,7 +158,9 @@ def _replay_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
         message = f"the counterexample to {name} does not violate it when replayed"
         raise InternalError(message)
     (first, *_) = hits
-    return Violated(replayed_trace, first.binding, first.message, first.raiser)
+    return Violated(
+        replayed_trace, first.binding, first.message, first.raiser, claim_stack=first.stack
+    )
 
 
 def with_error_message(spec: PreparedSpec, trace: Trace) -> Trace:
