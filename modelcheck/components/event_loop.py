@@ -18,6 +18,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar
 
 from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import handle_observer
 
 if TYPE_CHECKING:
     # The stubs call the other's methods abstract, so mypy would reject `EventLoop()` in a spec.
@@ -96,8 +97,8 @@ class EventLoop(_Loop):
     states, but never says `holds`. A manifest can therefore expect only violations. A `timeout`
     action is taken only if no ordinary action is enabled.
 
-    A trace shows where each task is (`at`), the innermost call that it is `within`, and what it
-    `awaits`.
+    A trace names the task of each step, with the lines from and to which it ran. `--show loop`
+    lists the loop's own `tasks`, `ready` callbacks and `timers`.
 
     Install a large library in the environment. In the spec's folder it is rewritten and analysed
     like the spec, which takes longer.
@@ -152,7 +153,7 @@ class EventLoop(_Loop):
         self._left_in_iteration = (self._left_in_iteration or len(self.ready)) - 1
         handle = self.ready.popleft()
         if not handle.cancelled():
-            with self:
+            with self, handle_observer.get()(handle):
                 handle._run()  # noqa: SLF001  # as every loop does
         self._release_due_timers()
         for task in [task for task in self.tasks.values() if task.done()]:

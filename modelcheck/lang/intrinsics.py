@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from itertools import combinations
 from math import comb
@@ -52,6 +53,10 @@ class Run(Protocol):
 
 
 current_run: ContextVar[Run | None] = ContextVar("current_run", default=None)
+handle_observer: ContextVar[Callable[[object], AbstractContextManager[object]]] = ContextVar(
+    "handle_observer", default=nullcontext
+)
+"""Gives the context in which an `EventLoop` runs a handle.  Only the run of a trace sets it."""
 
 
 @overload

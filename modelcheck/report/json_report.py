@@ -24,11 +24,12 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Module, Typed
     from modelcheck.ir.processes import Instance
     from modelcheck.report.results.outcome import ExpectedViolations, Outcome
+    from modelcheck.semantics.loop_activity import Turn, Wait
     from modelcheck.semantics.results.proof import AssumptionNecessity
     from modelcheck.semantics.results.state_analysis import DisabledAction
     from modelcheck.semantics.results.vacuity import VacuousPass
     from modelcheck.semantics.results.verdict import Result
-    from modelcheck.semantics.trace import Binding, Event, Raised, State, Step, Trace
+from modelcheck.semantics.trace import Binding, Event, Raised, State, Step, Trace
 
 SCHEMA = "modelcheck/1"
 
@@ -478,7 +479,30 @@ def _step_json(number: int, step: Step, fields: list[str]) -> dict[str, Json]:
         entry["events"] = [_event_json(event) for event in step.events]
     if step.raised:
         entry["raised"] = [*map(_raised_json, step.raised)]
+    if step.activity is not None:
+        entry["turns"] = [*map(_turn_json, step.activity.turns)]
+        entry["tasks"] = {name: _wait_json(wait) for name, wait in step.activity.unfinished}
     return entry if step.error is None else entry | {"error": step.error}
+
+
+def _turn_json(turn: Turn) -> Json:
+    return {
+        "kind": turn.kind,
+        "name": turn.name or None,
+        "from": _wait_json(turn.start),
+        "to": _wait_json(turn.end),
+        "thrown": turn.thrown,
+        "outcome": turn.outcome,
+        "exception": turn.exception,
+        "effects": [{"verb": x.verb, "task": x.task, "call": x.call} for x in turn.effects],
+    }
+
+
+def _wait_json(wait: Wait | None) -> Json:
+    if wait is None:
+        return None
+    places: list[Json] = [f"{path}:{line}" for path, line in wait.lines]
+    return {"places": places, "within": wait.within, "awaits": wait.awaits}
 
 
 def _raised_json(raised: Raised) -> Json:

@@ -80,6 +80,12 @@ def with_events(
         with suppress(Exception, *STOP_EXCEPTIONS):
             record = partial(with_exceptions, spec.program, prefix)
             prefix = Deadline.start(EXPLANATION_LIMITS).run_with_limits(record)
+    if prefix.steps and spec.loaded.description and spec.loaded.description.graph_cause is not None:
+        from modelcheck.traces.object_tracker import with_tracked_objects  # seldom needed
+
+        with suppress(Exception, *STOP_EXCEPTIONS):
+            track = partial(with_tracked_objects, spec.program, prefix)
+            prefix = Deadline.start(EXPLANATION_LIMITS).run_with_limits(track)
     return replace(trace, steps=(*prefix.steps, *trace.steps[len(prefix.steps) :]))
 
 

@@ -7,6 +7,7 @@ from dataclasses import field
 from typing import Final, TypeAlias
 
 from modelcheck.ir.values import Atom, Value, format_value
+from modelcheck.semantics.loop_activity import LoopActivity
 from modelcheck.source.frozen import frozen
 
 State: TypeAlias = tuple["Value", ...]
@@ -35,6 +36,22 @@ class Step:
     events: tuple[Event, ...] | None = field(default=None, compare=False, repr=False)
     raised: tuple[Raised, ...] = field(default=(), compare=False, repr=False)
     shown: Binding = field(default=(), compare=False, repr=False)
+    activity: LoopActivity | None = field(default=None, compare=False, repr=False)
+    """What the event loop does, if there is one."""
+    tracked: TrackedStates | None = field(default=None, compare=False, repr=False)
+    """The states around the step with the identities of their objects, if those were recorded."""
+
+
+@frozen(slots=True)
+class TrackedStates:
+    """The states before and after a step, in which each mutable object is `Tracked`.
+
+    `own` lacks the bookkeeping of asyncio, which `whole` has.  The state after a step that raises
+    is the one at the exception.  A state lacks the fields that `@init` has not set.
+    """
+
+    whole: tuple[State, State]
+    own: tuple[State, State]
 
 
 @frozen(slots=True)

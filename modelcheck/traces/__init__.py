@@ -1,6 +1,7 @@
 """Analyse traces: rebuild them, record their events, and explain them and their last states.
 
 `event_recorder.py` records the events of each step, by which `semantics/guarantees.py` explains a
-violated guarantee.  `exception_recorder.py` records the exceptions that steps catch, and
+violated guarantee.  `exception_recorder.py` records the exceptions that steps catch,
+`object_tracker.py` follows the objects of a graph through the steps, and
 `awaited_objects.py` finds who holds the lock that blocks a process.
 """

@@ -16,6 +16,7 @@ from modelcheck.ir.values import Value
 from modelcheck.passes.effects import block_effects
 from modelcheck.report.explanations.violations import Line, explanation_lines
 from modelcheck.report.processes.locations import collection_items, is_scalar, scalar_entries
+from modelcheck.report.traces.loop_activity import deadlocked_tasks
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.interpreter.transition_system import enumerate_bindings, named_fields
@@ -178,10 +179,11 @@ def explain_blocked_processes(
 ) -> list[Line]:
     """Explain why the processes bound by a violated claim cannot proceed in a terminal state.
 
-    Actions whose effect a process already shows are skipped.
+    Actions whose effect a process already shows are skipped.  The tasks of an event loop are
+    all listed.
     """
     if not module.has_bodies:
-        return []
+        return [Line(0, text) for text in deadlocked_tasks(claim_result)]
     trace = violated.trace
     first, last = trace.steps[0].state, trace.steps[-1].state
     if first is None or last is None or not _is_terminal(module, claim_result):

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from itertools import count
 from typing import TYPE_CHECKING
 
+from modelcheck.ir.values import Atom
 from modelcheck.report.processes.actors import ActorInference
 from modelcheck.report.processes.changes import trace_changes
 from modelcheck.report.processes.envelopes import RECIPIENT
+from modelcheck.report.processes.lanes import NO_SORT
 from modelcheck.report.processes.node_names import NodeNames
 from modelcheck.report.processes.transfers import trace_transfers
+from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from modelcheck.ir.values import Atom
     from modelcheck.report.processes.step_facts import StepAnalyser
     from modelcheck.semantics.trace import Trace
 
@@ -37,15 +40,33 @@ class Attribution:
             module, trace, threads, self.facts, self.changes, self.transfers, given
         )
         self.names = NodeNames(module, trace, threads, self.inference)
-        self.actors = tuple(
+        inferred = (
             self.names.of_step(step, ends.actor, is_receiver=ends.actor == ends.receiver)
             for step, ends in zip(self.inference.evidence, self.inference.ends, strict=True)
         )
+        self.actors = tuple(map(self._with_task, count(), inferred))
+
+    def _with_task(self, number: int, inferred: Atom | None) -> Atom | None:
+        name = self._task_name(number)
+        if name is None:
+            return inferred
+        return Atom(NO_SORT, escape_controls(name), 0) if name else None
+
+    def _task_name(self, number: int) -> str | None:
+        """Return the actor of a step's turns; `None` without an event loop, or with `by=`.
+
+        With an event loop, neither an argument nor the changed object tells who takes a step.
+        """
+        step = self.trace.steps[number]
+        if step.activity is None or step.action is None:
+            return None
+        action = self.module.action(step.action)
+        return None if action.actor or action.by else step.activity.actor
 
     def actor_parameter(self, number: int) -> str | None:
         """Return the parameter of a step whose argument is its actor, and so need not be shown."""
         step, ends = self.inference.evidence[number], self.inference.ends[number]
-        if step.step.action is None or ends.actor is None:
+        if step.step.action is None or ends.actor is None or self._task_name(number) is not None:
             return None
         action = self.module.action(step.step.action)
         thread = self.threads.parameter(action)

@@ -23,6 +23,7 @@ from modelcheck.report.explanations.vacuity import constraint_exit_text, vacuity
 from modelcheck.report.step_table import MAX_UNELIDED_STEPS, step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
 from modelcheck.report.traces.events import hidden_fields
+from modelcheck.report.traces.loop_activity import deadlocked_tasks
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.semantics.results.verdict import LassoLoop, PropertyResult, Violated
 from modelcheck.semantics.trace import Trace, format_binding
@@ -208,7 +209,7 @@ def add_fairness_advice(rows: LabeledRows, module: Module, loop: LassoLoop) -> N
 def add_deadlock_rows(
     rows: LabeledRows, module: Module, result: PropertyResult, options: RenderOptions
 ) -> None:
-    """Add the rows `state` and `blocked`, if `result` is a deadlock or a stuck instance."""
+    """Add the rows `state`, `tasks` and `blocked`, for a deadlock or a stuck instance."""
     verdict = result.verdict
     if result.kind not in {ClaimKind.DEADLOCK, ClaimKind.STUCK} or not isinstance(
         verdict, Violated
@@ -216,13 +217,16 @@ def add_deadlock_rows(
         return
     last = verdict.trace.steps[-1]
     hidden = hidden_fields(module, last)
+    state = last.tracked.own[1] if last.activity and last.tracked else last.state
     lines = [
         line
-        for field, value in zip(module.fields, last.state or (), strict=False)
+        for field, value in zip(module.fields, state or (), strict=False)
         if field.name not in hidden
         for line in wrap_words(f"{field.name}: {format_value(value)}", rows.text_width, "", "    ")
     ]
     rows.add_lines("state", lines)
+    waits = (wrap_words(text, rows.text_width, "", "    ") for text in deadlocked_tasks(result))
+    rows.add_lines("tasks", [line for wait in waits for line in wait])
     add_blocked_rows(rows, verdict.blocked, options)
 
 

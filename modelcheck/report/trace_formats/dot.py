@@ -16,7 +16,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import canonical_key, format_value
 from modelcheck.report.phrases import count_text, inconclusive_reason_text, parameters_text
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
-from modelcheck.report.traces.state_diff import diff_states
+from modelcheck.report.traces.state_diff import diff_states, diff_tracked
 from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
@@ -75,7 +75,9 @@ def _digraph_source(title: Iterable[str], rows: Sequence[str]) -> str:
 
 
 def _state_label_lines(names: Sequence[str], before: State | None, step: Step) -> Iterator[str]:
-    if step.state is not None and before is not None:
+    if step.state is not None and before is not None and step.tracked:
+        yield from map(str, diff_tracked(names, *step.tracked.own))
+    elif step.state is not None and before is not None:
         yield from map(str, diff_states(names, before, step.state))
     elif step.state is not None:
         yield from (

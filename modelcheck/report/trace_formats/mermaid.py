@@ -18,6 +18,7 @@ from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines
+from modelcheck.report.traces.loop_activity import activity_lines
 from modelcheck.report.traces.record_display import definitions, readable_records, short_names
 from modelcheck.semantics.trace import process_name
 from modelcheck.source.quoting import escape_controls
@@ -61,7 +62,8 @@ def _lanes_and_rows(selected: SelectedTrace) -> tuple[list[str], list[str]]:
         if step.action is not None:
             rows += arrows[number]
             lane = interaction.lane(number)
-            lines = [step_text(module, number, step), *_row_lines(described[number])]
+            turns = activity_lines(step, names[lane])
+            lines = [step_text(module, number, step), *turns, *_row_lines(described[number])]
             label = "<br/>".join(_wrap(line, _STEP_WIDTH) for line in lines)
             rows.append(f"Note over p{lane}: {label}")
             rows += [f"Note over p{lane}: {_escape(x)}" for x in exception_lines(module, step)]

@@ -19,7 +19,8 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 from modelcheck.ir.values import format_value
-from modelcheck.report.traces.state_diff import StateChange, diff_states
+from modelcheck.report.traces.loop_activity import activity_lines
+from modelcheck.report.traces.state_diff import StateChange, diff_states, diff_tracked
 from modelcheck.semantics.trace import Event, Step, format_operation, instance_text, process_name
 from modelcheck.source.quoting import escape_controls
 
@@ -38,12 +39,15 @@ def hidden_fields(module: Module, step: Step) -> frozenset[str]:
 
 def visible_changes(module: Module, before: Step, step: Step) -> tuple[StateChange, ...]:
     """Return the changes of a step, except those that its events replace."""
-    if before.state is None or step.state is None:
-        return ()
+    states = step.tracked.own if step.tracked else (before.state, step.state)
     hidden = hidden_fields(module, step)
-    rows = zip(module.fields, before.state, step.state, strict=True)
+    # A step that fails may leave no state, or delete a field.
+    if any(len(state or ()) != len(module.fields) for state in states):
+        return ()
+    rows = zip(module.fields, *(state or () for state in states), strict=True)
     shown = [(field.name, old, new) for field, old, new in rows if field.name not in hidden]
-    return diff_states(*zip(*shown, strict=True)) if shown else ()
+    diff = diff_tracked if step.tracked else diff_states
+    return diff(*zip(*shown, strict=True)) if shown else ()
 
 
 def event_text(module: Module, event: Event, *, names_process: bool) -> str:
@@ -67,7 +71,7 @@ def event_text(module: Module, event: Event, *, names_process: bool) -> str:
 
 
 def event_lines(module: Module, step: Step, who: str = "") -> list[str]:
-    """Return a line for each event of a step, and then for each exception.
+    """Return a line for each turn of the event loop, each event, and each exception of a step.
 
     An event names its process, unless that is the actor, or is called `who`.
     """
@@ -78,7 +82,7 @@ def event_lines(module: Module, step: Step, who: str = "") -> list[str]:
         event_text(module, event, names_process=process_name(event.process) not in known)
         for event in step.events or ()
     )
-    return [*events, *exception_lines(module, step)]
+    return [*activity_lines(step, who), *events, *exception_lines(module, step)]
 
 
 def exception_lines(module: Module, step: Step) -> Iterator[str]:

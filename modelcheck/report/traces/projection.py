@@ -38,7 +38,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir import values as val
 from modelcheck.ir.module import Field
 from modelcheck.ir.values import BagValue, MapValue, Record, Text, Value, format_value
-from modelcheck.report.traces.state_diff import ABSENT
+from modelcheck.report.traces.state_diff import ABSENT, tracked_objects
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.frozen import frozen
@@ -203,10 +203,16 @@ class _References:
     def follow(self, value: Value) -> Value:
         """Return the object that `value` refers to, if a path leads to it; or else `value`."""
         match value:
+            case val.Tracked():
+                return self._objects.get(value, value.shown)
             case val.Atom("reference", name):
                 return self._targets.get(name, value)
             case _:
                 return value
+
+    @cached_property
+    def _objects(self) -> dict[Value, Value]:
+        return tracked_objects(self._state)
 
     @cached_property
     def _targets(self) -> dict[str, Value]:

@@ -250,7 +250,7 @@ def _replay(model: PathModel, path: Path, hit: Hit) -> tuple[Trace, Hit] | None:
             if model.can_move(state):
                 return None
     alike = (found for found in hits if (found.name, found.raiser) == (hit.name, hit.raiser))
-    return next(((trace, found) for found in alike), None)
+    return next(((model.with_all_tracked(path, trace), found) for found in alike), None)
 
 
 def _replay_in_new_interpreter(

@@ -9,6 +9,7 @@ invents none.  So a search of this model is never exhaustive: see `runner/driver
     runs        one instance that follows a path
     keys        the key of a live object graph, including suspended frames
     display     the fields of a live instance as the values of a trace
+    recorder    what the event loop runs in each step of a trace, and which objects the step changes
 
 `TransitionSystem` refuses such a program, so no analysis can use it by accident.
 """

@@ -3,15 +3,19 @@
 As with object graphs (`tier/graph/places.py`), an object is written out at its *place*, the first
 path to it that a breadth-first search from the fields finds, and is `<place>` elsewhere.  Frames
 are not entered, so unequal states may look the same.  Nothing that is shown depends on an address.
+
+Saved traces hold the values of `Display`, and a replay compares them, so they must not change.
+Reports show the changes between those of `TrackedDisplay` instead.
 """
 
 from __future__ import annotations
 
 import asyncio
+import gc
 import logging
 import re
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import MISSING
 from functools import partial
@@ -50,13 +54,29 @@ _NOT_ENTERED: Final = (
 _MEMBER: Final = re.compile(r"<member \d+>")
 _SEQUENCES: Final = (list, tuple, deque)
 _COLLECTIONS: Final = (*_SEQUENCES, dict, set, frozenset)
+_AWAIT_WRAPPERS: Final = frozenset(
+    {"coroutine_wrapper", "async_generator_asend", "async_generator_athrow"}
+)
+"""The classes that stand between a frame and the one to which it delegates."""
+_BOOKKEEPING: Final[Mapping[type, frozenset[str]]] = {
+    cls: frozenset({"_loop", *vars(cls())}) - {*kept}
+    for cls, kept in {
+        asyncio.Lock: ["_locked"],
+        asyncio.Semaphore: ["_value"],
+        asyncio.Event: ["_value"],
+        asyncio.Condition: ["_lock"],
+        asyncio.Queue: ["_queue", "_unfinished_tasks", "_is_shutdown"],
+        asyncio.TaskGroup: ["_tasks", "_errors"],
+    }.items()
+}
+"""The attributes that are only bookkeeping, by class.  Those that a subclass adds are not."""
 
 
 class Display:
     """The places of the objects that `instance` holds in `fields`, which have dotted names."""
 
     def __init__(self, instance: object, fields: Mapping[str, object]) -> None:
-        self._fields = fields
+        self.instance, self.fields = instance, fields
         self._places = {id(instance): "self"}
         level = [(f"self.{name}", obj) for name, obj in fields.items()]
         self._kept_alive = [*level]
@@ -65,17 +85,26 @@ class Display:
             for place, obj in level:
                 if id(obj) not in self._places:
                     self._places[id(obj)] = place
-                    deeper += ((place + step, part) for step, part in _parts(obj).items())
+                    deeper += ((place + step, part) for step, part in self._parts(obj).items())
             level = deeper
             self._kept_alive += level
 
+    def objects(self) -> list[PyObject]:
+        """Return the objects that are shown, some of them more than once."""
+        return [obj for _, obj in self._kept_alive]
+
+    def place(self, obj: PyObject) -> str | None:
+        """Return the place of an object without `self.`, if it is shown and is not `None`."""
+        place = None if obj is None else self._places.get(id(obj))
+        return place and _MEMBER.sub("<member>", place).removeprefix("self.")
+
     def has_event_loop(self) -> bool:
         """Return whether an event loop is among the objects that are shown."""
-        return any(is_a(obj, asyncio.AbstractEventLoop) for _, obj in self._kept_alive)
+        return any(is_a(obj, asyncio.AbstractEventLoop) for obj in self.objects())
 
     def state(self) -> tuple[Value, ...]:
         """Return the value of each field."""
-        return tuple(self.value(obj, f"self.{name}") for name, obj in self._fields.items())
+        return tuple(self.value(obj, f"self.{name}") for name, obj in self.fields.items())
 
     def value(self, obj: PyObject, place: str = "") -> Value:
         """Return an object as it is shown at `place`; by default, as an argument or a choice."""
@@ -87,10 +116,18 @@ class Display:
             return _atom(repr(obj))
         own_place = self._places.get(id(obj))
         if own_place is not None and own_place != place and class_of(obj) is not tuple:
-            return _atom(_reference(own_place))
-        parts = _parts(obj) if own_place is not None or not place else {}
+            return self._identified(obj, _atom(_reference(own_place)), is_reference=True)
+        parts = self._parts(obj) if own_place is not None or not place else {}
         values = {step: self.value(part, place + step) for step, part in parts.items()}
-        return self._compound(obj, values) if values or is_a(obj, _COLLECTIONS) else self._leaf(obj)
+        is_compound = values or is_a(obj, _COLLECTIONS)
+        shown = self._compound(obj, values) if is_compound else self._leaf(obj)
+        return self._identified(obj, shown, is_reference=False)
+
+    def _parts(self, obj: PyObject) -> dict[str, PyObject]:
+        return _parts(obj)
+
+    def _identified(self, obj: PyObject, shown: Value, *, is_reference: bool) -> Value:
+        return shown
 
     def _compound(self, obj: PyObject, values: Mapping[str, Value]) -> Value:
         """Return an object, given the values of its `_parts`."""
@@ -101,7 +138,9 @@ class Display:
             return val.MapValue(zip(keys, items, strict=False))
         if is_a(obj, (set, frozenset)):
             has_lookalikes = len({*items}) < len(items)
-            return tuple(val.sorted_canonically(items)) if has_lookalikes else frozenset(items)
+            return (
+                val.Members(val.sorted_canonically(items)) if has_lookalikes else frozenset(items)
+            )
         if is_a(obj, _SEQUENCES):
             return val.make_tuple_value(items) if is_a(obj, tuple) else items
         return val.Record(class_of(obj).__name__, tuple(step[1:] for step in values), items)
@@ -116,7 +155,7 @@ class Display:
             return val.Record(class_of(obj).__name__, ("at", "within"), _position(obj))
         if is_a(obj, BaseException):
             return _atom(format_exception(obj))
-        return _atom(_name(obj))
+        return _atom(short_name(obj))
 
     def _callback(self, handle: PyObject) -> Value:
         """Return the task that a handle resumes, or else the name of its function."""
@@ -125,8 +164,8 @@ class Display:
         callback = handle._callback  # noqa: SLF001  # There is no accessor.
         owner = getattr(callback, "__self__", None)
         if is_a(handle, asyncio.TimerHandle):
-            return _atom(f"{_name(callback)} at {handle.when()}")
-        return self.value(owner) if is_a(owner, asyncio.Task) else _atom(_name(callback))
+            return _atom(f"{short_name(callback)} at {handle.when()}")
+        return self.value(owner) if is_a(owner, asyncio.Task) else _atom(short_name(callback))
 
     def _future(self, future: PyObject) -> Value:
         """Return a future or a task, without marking its exception as retrieved."""
@@ -143,6 +182,47 @@ class Display:
             awaited = "a future" if place is None else _reference(place)
         parts = (*_position(future.get_coro()), _atom(awaited), future.cancelling())
         return val.Record("Task", ("at", "within", "awaits", "cancels"), parts)
+
+
+class TrackedDisplay(Display):
+    """Shows the state of a `display` with each mutable object `Tracked`, if it has an `identity`.
+
+    Given `task_name`, it shows a task only by that name, and omits the bookkeeping of asyncio.
+    """
+
+    def __init__(
+        self,
+        display: Display,
+        identity: Callable[[PyObject], int | None],
+        task_name: Callable[[PyObject], str] | None,
+    ) -> None:
+        self._identity, self._task_name = identity, task_name
+        super().__init__(display.instance, display.fields)
+
+    def value(self, obj: PyObject, place: str = "") -> Value:
+        if self._task_name is not None and is_a(obj, asyncio.Task):
+            return _atom(f"<task {self._task_name(obj)}>")
+        return super().value(obj, place)
+
+    def _parts(self, obj: PyObject) -> dict[str, PyObject]:
+        parts = _parts(obj)
+        if is_a(obj, dict):  # The keys follow the values.  They too may change.
+            return parts | {f".<member {n}>": key for n, key in enumerate(dict.keys(obj))}
+        hidden = _bookkeeping(obj) if self._task_name else ()
+        return {selector: part for selector, part in parts.items() if selector[1:] not in hidden}
+
+    def _compound(self, obj: PyObject, values: Mapping[str, Value]) -> Value:
+        if not is_a(obj, dict):
+            return super()._compound(obj, values)
+        items, half = [*values.values()], len(values) // 2
+        return val.MapValue(zip(items[half:], items[:half], strict=True))
+
+    def _identified(self, obj: PyObject, shown: Value, *, is_reference: bool) -> Value:
+        is_value = is_a(obj, (tuple, frozenset, MethodType))  # Each access makes a new method.
+        identity = None if is_value else self._identity(obj)
+        if identity is None:
+            return shown
+        return val.tracked(identity, shown, is_reference=is_reference)
 
 
 def _parts(obj: PyObject) -> dict[str, PyObject]:
@@ -168,6 +248,19 @@ def _parts(obj: PyObject) -> dict[str, PyObject]:
         for name, part in attributes.items()
         if part is not MISSING and not name.startswith(hidden)
     }
+
+
+def is_bundled_loop(obj: PyObject) -> bool:
+    """Return whether an object is an `EventLoop`.  Each spec has its own copy of that class."""
+    names = ((cls.__module__, cls.__name__) for cls in class_of(obj).__mro__)
+    return ("modelcheck.components.event_loop", "EventLoop") in names
+
+
+def _bookkeeping(obj: PyObject) -> frozenset[str]:
+    """Return the attributes of an object that only say which tasks wait, and for what."""
+    if is_bundled_loop(obj):
+        return frozenset({"tasks", "ready", "timers"})
+    return next((names for cls, names in _BOOKKEEPING.items() if is_a(obj, cls)), frozenset())
 
 
 def _position(suspended: PyObject) -> tuple[Value, Value]:
@@ -201,12 +294,23 @@ def _frames(suspended: PyObject) -> Iterator[FrameType]:
             yield frame
 
 
+def all_frames(suspended: PyObject) -> Iterator[FrameType]:
+    """Like `_frames`, but also enter the generator of an `async for` or of a context manager."""
+    while suspended is not None:
+        if class_of(suspended).__name__ in _AWAIT_WRAPPERS:
+            suspended = gc.get_referents(suspended)[0]
+        names = _SUSPENDED.get(class_of(suspended))
+        frame, suspended = (getattr(suspended, name) for name in names) if names else (None, None)
+        if frame is not None:
+            yield frame
+
+
 def _reference(place: str) -> str:
     """Return `<place>`, without the positions in sets, which may depend on addresses."""
     return f"<{_MEMBER.sub('<member>', place)}>"
 
 
-def _name(obj: PyObject) -> str:
+def short_name(obj: PyObject) -> str:
     """Return the name of a function or a class, or `a Lock` for any other object."""
     name = getattr(obj, "__qualname__", None) if callable(obj) else None
     return name.rpartition("<locals>.")[2] if type(name) is str else f"a {class_of(obj).__name__}"

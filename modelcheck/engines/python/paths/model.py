@@ -24,6 +24,7 @@ from modelcheck.engines.model import INIT_ACTION, Claims, Model, Signature, Step
 from modelcheck.engines.python.choice_enumeration import OutOfBounds
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.paths.keys import Fingerprinter
+from modelcheck.engines.python.paths.recorder import Recorder
 from modelcheck.engines.python.paths.runs import Blueprint, Move, NeedsOtherStates, Run
 from modelcheck.engines.python.spec_model import module_signature
 from modelcheck.engines.python.tier import choices
@@ -203,16 +204,20 @@ class PathModel(Model):
         self._last = path, run
         return Transition(*move, PathState(key or path, path)), run.widths
 
-    def trace(self, path: Path) -> Trace:
+    def trace(self, path: Path, first_tracked: int = 0, *, keeps_alive: bool = False) -> Trace:
         """Run a path once, and return its steps up to the first that is disabled or fails.
 
-        Afterwards, claims about the end of `path` are evaluated on the same instance.
+        Afterwards, claims about the end of `path` are evaluated on the same instance.  The steps
+        before number `first_tracked` have no `tracked` states.
         """
         run, steps = self.run(()), list[Step]()
+        recorder = Recorder(run, keeps_alive=keeps_alive)
         for move in path:
             run.labels = labels = list[Value]()
+            recorder.begin(tracks_objects=len(steps) >= first_tracked)
             outcome = self._take(run, move)
             run.labels = None
+            activity, tracked = recorder.finish()
             if outcome is None:
                 break
             name, parameters = None, ()
@@ -221,6 +226,7 @@ class PathModel(Model):
                 name, parameters = action.name, action.parameters
             arguments = tuple(zip(parameters, labels, strict=False))
             step = partial(Step, name, arguments, tuple(labels[len(parameters) :]))
+            step = partial(step, activity=activity, tracked=tracked)
             if isinstance(outcome, StepError):
                 state = None if outcome.state is None else run.display().state()
                 steps.append(step(state, outcome.message))
@@ -228,6 +234,16 @@ class PathModel(Model):
             steps.append(step(run.display().state(), None))
         self._last = path, run
         return Trace(tuple(steps))
+
+    def with_all_tracked(self, path: Path, trace: Trace, first_tracked: int = 0) -> Trace:
+        """Return the `trace` of a path with its lists and dicts tracked too, if it stays the same.
+
+        That takes another run, which may change globals.  So evaluate the claims first.
+        """
+        with suppress(SpecError):
+            if (again := self.trace(path, first_tracked, keeps_alive=True)) == trace:
+                return again
+        return trace
 
     # Transitions
 
@@ -319,7 +335,8 @@ class PathModel(Model):
     def to_step(self, transition: Transition, /) -> Step:
         path = transition.target.path
         with self.activate():
-            steps = self.trace(path).steps
+            last = len(path) - 1
+            steps = self.with_all_tracked(path, self.trace(path, last), last).steps
         if len(steps) < len(path):
             method = self._blueprint.method(path[len(steps)].action)
             hint, span = _NOT_REPEATABLE_HINT, method.span

@@ -313,6 +313,18 @@ class GraphInstances(PythonTierInstances):
         table = Numbering(self._codec, [], [obj]).table
         return Places(self.heap, table, [], ["it"]).root_values()[0]
 
+    def tracked_values(
+        self, instance: PyObject, known: dict[int, tuple[int, object]]
+    ) -> tuple[Value, ...]:
+        """Return the fields of an instance, with each mutable object `Tracked`.
+
+        `known` has the identity of each object by its `id`, and keeps it alive.  It grows.
+        """
+        fields, owners = self._slot_objects(instance), self._copier.owners(instance)
+        numbering = self._copier.flatten(owners, fields, self._copier.field_names)
+        identities = [known.setdefault(id(obj), (len(known), obj))[0] for obj in numbering.objects]
+        return self._copier.places(numbering.table).root_values(identities)
+
     def _field_values(self, number: int) -> tuple[Value, ...]:
         return self._copier.places(self._tables[number]).root_values()
 

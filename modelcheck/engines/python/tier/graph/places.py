@@ -16,15 +16,17 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
-from types import FunctionType, MethodType
-from typing import TypeAlias
+from types import CellType, FunctionType, MethodType
+from typing import Final, TypeAlias
 
 from modelcheck.engines.python.tier.graph.tables import Row
 from modelcheck.engines.python.tier.state.heap import Heap, compound_value
-from modelcheck.ir.values import Atom, Value, format_value
+from modelcheck.ir.values import Atom, Value, format_value, tracked
 
 _Edge: TypeAlias = tuple[int, int]
 """The number of a parent object, and the position of a child among its references."""
+_CODE: Final = (FunctionType, MethodType, CellType)
+"""These are compared by what they hold, although they are not frozen."""
 
 
 class Places:
@@ -34,6 +36,7 @@ class Places:
         self, heap: Heap, table: Sequence[Row], owners: Sequence[str], roots: Sequence[str]
     ) -> None:
         self._heap, self._table, self._roots = heap, table, roots
+        self._identities: Sequence[int] = ()
         self._root_list = len(owners)
         """The number of the object that lists the roots."""
         self.names = dict(enumerate(owners))
@@ -69,8 +72,12 @@ class Places:
             return f"{name}.<{variables[position]}>"
         return f"{name}.<{position}>"  # No expression reaches a member of a set, for example.
 
-    def root_values(self) -> tuple[Value, ...]:
-        """Return the roots for a trace: an object at its place, and `<place>` elsewhere."""
+    def root_values(self, identities: Sequence[int] = ()) -> tuple[Value, ...]:
+        """Return the roots for a trace: an object at its place, and `<place>` elsewhere.
+
+        Given the `identities` of the objects by number, each mutable one is `Tracked`.
+        """
+        self._identities = identities
         return self._child_values(self._root_list, frozenset(), self._parents.copy())
 
     def _child_values(
@@ -88,14 +95,18 @@ class Places:
             number, shape = ~reference, self._table[~reference].shape
             # A tuple or a frozen record reads as a value, so it is written out everywhere.
             is_record = shape.is_frozen and number not in enclosing
-            if is_record or unshown.get(number) == (parent, position):
+            is_written_out = is_record or unshown.get(number) == (parent, position)
+            if is_written_out:
                 if not is_record:  # It is shown once, even if the record that holds it is not.
                     del unshown[number]
                 children = self._child_values(number, enclosing | {number}, unshown)
-                values.append(compound_value(shape, children))
+                value = compound_value(shape, children)
             else:
                 name = self.names[number]
                 # The index of the atom is made from its name, so that it does not vary with the
                 # numbering.
-                values.append(Atom("reference", f"<{name}>", int.from_bytes(name.encode())))
+                value = Atom("reference", f"<{name}>", int.from_bytes(name.encode()))
+            if self._identities and not shape.is_frozen and shape.base not in _CODE:
+                value = tracked(self._identities[number], value, is_reference=not is_written_out)
+            values.append(value)
         return tuple(values)

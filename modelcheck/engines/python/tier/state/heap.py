@@ -40,6 +40,7 @@ from modelcheck.ir.values import (
     Atom,
     BagValue,
     MapValue,
+    Members,
     Record,
     Value,
     format_value,
@@ -721,12 +722,14 @@ def _collection_value(shape: structure.Shape, values: tuple[Value, ...]) -> Valu
     """Use a list where the order matters, or where distinct objects have equal values."""
     if shape.is_set:
         members = frozenset(values)
-        return members if len(members) == len(values) else values
+        return members if len(members) == len(values) else Members(values)
     if not shape.is_mapping:
         return make_tuple_value(values) if shape.cls is tuple else values
     half = len(values) // 2
     pairs = [*zip(values[:half], values[half:], strict=True)]
-    if shape.base is OrderedDict or len(dict(pairs)) < half:
+    if shape.base is OrderedDict:
         return tuple(map(make_tuple_value, pairs))
+    if len(dict(pairs)) < half:
+        return Members(map(make_tuple_value, pairs))
     counts = [(key, count) for key, count in pairs if type(count) is int]
     return BagValue(counts) if shape.base is Counter and len(counts) == half else MapValue(pairs)
