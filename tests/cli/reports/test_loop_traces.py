@@ -4,6 +4,7 @@ import re
 from textwrap import dedent, indent
 
 import pytest
+from support.documents.json_schema import schema_errors
 from support.fixtures import ABANDONS_TASKS
 
 from modelcheck.runner import spec_loading
@@ -117,6 +118,7 @@ def test_every_format_and_a_replay_have_the_tasks(mc, write):
         assert "fires for asyncio.timeout" in report
         assert "hold#2 waits at s.py:19 in Lock.acquire" in report
     done = mc("check --json", spec)
+    assert schema_errors(done.json) == []
     *_, timer, getter, _, last = done.json["properties"][0]["trace"]
     assert timer["turns"][0]["effects"] == [{"verb": "cancels", "task": "getter", "call": None}]
     (turn,) = getter["turns"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Final
 
@@ -57,7 +58,8 @@ LENGTHS: Final = (
 
 @every_form
 def test_a_value_is_printed_where_it_changes(mc: Mc) -> None:
-    assert LENGTHS in mc(CHECK, "--show", "len(self.log)").flat
+    text = mc(CHECK, "--show", "len(self.log)").flat
+    assert LENGTHS in re.sub(r" starts sleep#\d: sleep\(delay=\d\)", "", text)
 
 
 @pytest.mark.thorough
