@@ -21,6 +21,7 @@ from types import BuiltinMethodType
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
 from modelcheck.lang import Disabled
+from modelcheck.lang.intrinsics import handle_observer
 
 if TYPE_CHECKING:
     # The stubs call the other's methods abstract, so mypy would reject `EventLoop()` in a spec.
@@ -160,8 +161,8 @@ class EventLoop(_Loop):
     states, but never says `holds`. A `timeout` action is taken only if no ordinary action is
     enabled.
 
-    A trace shows where each task is (`at`), the innermost call that it is `within`, and what it
-    `awaits`.
+    A trace names the task of each step, with the lines from and to which it ran. `--show loop`
+    lists the loop's own `tasks`, `ready` callbacks and `timers`.
 
     Install a large library in the environment. In the spec's folder it is rewritten and analysed
     like the spec, which takes longer.
@@ -268,7 +269,7 @@ class EventLoop(_Loop):
         if not handle.cancelled():
             self._is_stepping = True
             try:
-                with self:
+                with self, handle_observer.get()(handle):
                     handle._run()  # noqa: SLF001  # as every loop does
             finally:
                 self._is_stepping = False

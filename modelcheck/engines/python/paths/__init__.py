@@ -12,6 +12,7 @@ invents none.  So a search of this model is never exhaustive: see `runner/driver
                 repeatable orders for sets of plain objects
     usage       warnings about actions and timers that a search has not exercised
     display     the fields of a live instance as the values of a trace
+    recorder    what the event loop runs in each step of a trace, and which objects the step changes
 
 `TransitionSystem` refuses such a program, so no analysis can use it by accident.
 """

@@ -16,7 +16,7 @@ from modelcheck.crosscheck import rules
 from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.model import INIT_ACTION
 from modelcheck.engines.python.choice_enumeration import OutOfBounds
-from modelcheck.engines.python.paths.display import Display
+from modelcheck.engines.python.paths.display import Display, is_loop_class
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier.choices import MAX_CHOICES, ChoiceLimit
 from modelcheck.engines.python.value_conversion import format_object
@@ -61,18 +61,13 @@ class Blueprint:
         self.with_loops = [
             name
             for name, hint in hints.items()
-            if any(_is_loop_class(part.cls) for part in hint.walk())
+            if any(is_loop_class(part.cls) for part in hint.walk())
         ]
 
     def method(self, action: int) -> MethodDescription:
         """Return the action with this index, or `@init`."""
         description = self.description
         return description.init if action == INIT_ACTION else description.actions[action]
-
-
-def _is_loop_class(cls: object) -> bool:
-    """Recognise `EventLoop` by a method, since each execution of a spec has its own copy."""
-    return hasattr(cls, "raise_unretrieved")
 
 
 def _field_hints(owner: ObjectDescription) -> Iterator[tuple[str, TypeHint]]:
@@ -167,7 +162,7 @@ class Run:
     def loops(self) -> list[PyObject]:
         """Return the `EventLoop`s in the fields."""
         fields = self._assigned(self._blueprint.with_loops).values()
-        return [obj for obj in fields if _is_loop_class(type(obj))]
+        return [obj for obj in fields if is_loop_class(type(obj))]
 
     def _assigned(self, names: Iterable[str]) -> dict[str, PyObject]:
         fields: dict[str, PyObject] = {}
