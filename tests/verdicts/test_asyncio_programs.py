@@ -1,5 +1,6 @@
 """A check of asyncio code fails on what asyncio would log, and on nothing that cannot happen."""
 
+import json
 import sys
 from textwrap import dedent
 
@@ -142,6 +143,7 @@ HARMLESS = {
 def test_an_exception_that_nobody_handles_is_an_error(body, text, check):
     done = check(serving(body))
     assert (violated(done), text in done.out) == (["evaluation"], True)
+    assert "crash()" not in body or '"function": "crash"' in json.dumps(done.json)
 
 
 @pytest.mark.parametrize("body", HARMLESS.values(), ids=HARMLESS)

@@ -6,6 +6,7 @@ The stack is kept beside the error's message, which saved traces hold and the en
 from __future__ import annotations
 
 from collections.abc import Iterator
+from inspect import CO_COROUTINE
 from pathlib import PurePath
 from types import FrameType, TracebackType
 from typing import Final
@@ -37,7 +38,8 @@ def call_stack(error: BaseException) -> CallStack:
             stack.pop()
         file = PurePath(*package.split("."), PurePath(code.co_filename).name).as_posix()
         stack.append(StackFrame(function, file, entry.tb_lineno))
-    return tuple(stack) if len(stack) > 1 else ()
+    has_task = any(frame.f_code.co_flags & CO_COROUTINE for frame in entries)
+    return tuple(stack) if len(stack) > 1 or has_task else ()
 
 
 def is_user_code(frame: FrameType) -> bool:

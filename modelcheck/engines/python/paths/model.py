@@ -412,8 +412,8 @@ class PathClaims(Claims):
                 model.description.init, partial(run.call, loop.raise_unretrieved)
             )
             if isinstance(outcome, StepError):
-                message = f"nobody retrieves a task's {outcome.message}"
-                return [Hit("evaluation", ClaimKind.EVALUATION, (), message)]
+                message = f"the program ends, and nobody has retrieved {outcome.message}"
+                return [Hit("evaluation", ClaimKind.EVALUATION, (), message, stack=outcome.stack)]
         return []
 
     def _hits(self, claim: Claim, state: PathState) -> list[Hit]:
