@@ -284,6 +284,8 @@ class CheckResult:
     cover. No states may have been seen to merge wrongly, and any constraint must have
     `within=True`. The verdict stays `"inconclusive"`. Variants do not count.
     """
+    atomic_calls: tuple[str, ...] = ()
+    """The message in `untested`, if any, that code which is written for threads ran on one."""
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

@@ -18,7 +18,7 @@ from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.spec_loading import read_diagnostic_sources
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.slowdown import Slowdown
-from modelcheck.semantics.results.vacuity import MistypedComparison
+from modelcheck.semantics.results.vacuity import AtomicCalls, MistypedComparison
 from modelcheck.semantics.trace import Binding, Event, Trace
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.render import render_diagnostics
@@ -34,11 +34,11 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
     remarks += [*notes.cut_short_notes(result), *unconfirmed_texts(outcome).values()]
     names = module.claim_names()
     vacuous = (entry for entry in result.untested if entry.is_vacuous_liveness)
-    mistyped = tuple(
-        vacuity_line(entry, module, outcome.sources)
-        for entry in result.untested
-        if isinstance(entry.cause, MistypedComparison)
-    )
+
+    def untested_lines(cause: type) -> tuple[str, ...]:
+        entries = (entry for entry in result.untested if isinstance(entry.cause, cause))
+        return tuple(vacuity_line(entry, module, outcome.sources) for entry in entries)
+
     return public.CheckResult(
         spec=outcome.spec,
         parameters=to_public_binding(module.parameters),
@@ -65,7 +65,8 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
         not_compiled=tuple(map(to_finding, outcome.not_compiled)),
         slowdowns=tuple(map(_convert_slowdown, result.slowdowns)),
         slow_path_share=notes.slow_path_steps(result) / max(1, figures.generated),
-        mistyped=mistyped,
+        mistyped=untested_lines(MistypedComparison),
+        atomic_calls=untested_lines(AtomicCalls),
         no_violation_found=result.is_clean_search_by_paths
         or not (outcome.exit_code or result.violations),
     )

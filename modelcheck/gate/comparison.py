@@ -23,6 +23,7 @@ from modelcheck.report.explanations.vacuity import untested_message, vacuity_lin
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner.exit_status import required_breaks, spec_status
 from modelcheck.semantics.results.vacuity import (
+    AtomicCalls,
     LivenessVacuityCause,
     MistypedComparison,
     RecoveryByFault,
@@ -416,7 +417,7 @@ def has_same_counts(expected: Expectation, actual: ActualResult) -> bool:
 
 def untested_names(result: Result) -> tuple[str, ...]:
     """Return what a manifest lists under `untested`, each name once."""
-    unlisted = LivenessVacuityCause | MistypedComparison
+    unlisted = LivenessVacuityCause | MistypedComparison | AtomicCalls
     names = (entry.name for entry in result.untested if not isinstance(entry.cause, unlisted))
     return tuple(dict.fromkeys(names))
 

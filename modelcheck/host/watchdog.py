@@ -12,6 +12,7 @@ import sys
 import threading
 from _thread import start_new_thread
 from collections.abc import Callable, Generator
+from time import process_time
 from types import FrameType
 from typing import Final, TypeAlias, TypeVar
 
@@ -28,7 +29,15 @@ _MAX_IGNORED_RAISES: Final = 20
 """The number of attempts after which the worker counts as unstoppable."""
 _ASYNC_RAISE_PERIOD: Final = 4
 """One attempt in this many bypasses the signal, whose handler the work may have replaced."""
+_IDLE_SHARE: Final = 0.1
+"""A process that uses less than this share of a processor is idle."""
 
+IDLE_OBSERVERS: Final[list[Callable[[FrameType], None]]] = []
+"""At each poll that finds the process idle, the main thread calls the last with its current frame.
+
+It runs in a signal handler, so it can end a blocking call by raising.  Like signal handlers, the
+observers belong to the process.
+"""
 
 # Bound at import, because the work may monkey-patch them.
 _set_async_exception: Final = ctypes.pythonapi.PyThreadState_SetAsyncExc
@@ -79,6 +88,9 @@ class _Watchdog:
         self._worker = threading.get_ident()
         self._error: type[BaseException] | None = None
         self._is_finished = False
+        self._is_probing = False
+        """Whether the next signal is for `IDLE_OBSERVERS`."""
+        self._processor_s = process_time()
         self._lock = threading.Lock()
         """Guards raising the exception and marking the work as finished."""
         self._finished = threading.Lock()
@@ -129,7 +141,11 @@ class _Watchdog:
         is_ending = frame is not None and frame.f_code is _Watchdog.stop.__code__
         if self._error is not None and not self._is_finished and not is_ending:
             raise self._error
-        if callable(self._previous_handler):  # An enclosing watchdog.
+        if self._is_probing and frame is not None:
+            self._is_probing = False
+            for observe in IDLE_OBSERVERS[-1:]:
+                observe(frame)
+        elif callable(self._previous_handler):  # An enclosing watchdog.
             self._previous_handler(number, frame)
 
     def _drop_unraisable(self, unraisable: sys.UnraisableHookArgs) -> None:
@@ -140,12 +156,23 @@ class _Watchdog:
         if self._is_finished:  # Another thread's watchdog has restored this hook.
             self._previous_hook(unraisable)
 
+    def _probe_if_idle(self) -> None:
+        before, self._processor_s = self._processor_s, process_time()
+        is_idle = self._processor_s - before < _IDLE_SHARE * POLL_INTERVAL_S
+        if IDLE_OBSERVERS and is_idle and self._send_signal is not None:
+            with self._lock:
+                # An inner watchdog, or the work itself, may have taken over the signal.
+                if not self._is_finished and signal.getsignal(signal.SIGALRM) == self._handle_alarm:
+                    self._is_probing = True
+                    self._send_signal(self._worker, signal.SIGALRM)
+
     def _poll_limits(self) -> Generator[None]:
         attempts = 0
         while not self._finished.acquire(timeout=POLL_INTERVAL_S):
             try:
                 self._error = self._error or self._check_limit()
                 if self._error is None:
+                    self._probe_if_idle()
                     continue
                 with self._lock:
                     if self._is_finished:

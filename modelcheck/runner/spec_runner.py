@@ -31,7 +31,7 @@ from modelcheck.runner.isolation import keeps_outcome, stream_outcomes
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_spec
 from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import MistypedComparison, VacuousPass
+from modelcheck.semantics.results.vacuity import AtomicCalls, MistypedComparison, VacuousPass
 from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.explanation_faults import collecting_internal_errors, optional_explanation
@@ -272,6 +272,7 @@ class SpecRun:
         with optional_explanation("the explanations of the traces"):
             result = explain_result(spec, result, hides_witnesses=hides_witnesses)
         result = _with_constant_comparisons(result, spec.loaded.warnings)
+        result = _with_atomic_calls(result, spec)
         if not result.is_refuted:
             # A proof's counterexample may be of another size, whose states this model cannot hold.
             sizes = {
@@ -353,6 +354,16 @@ def _with_constant_comparisons(result: Result, warnings: Iterable[Diagnostic]) -
         if name in listed
     ]
     return replace(result, untested=(*result.untested, *untested))
+
+
+def _with_atomic_calls(result: Result, spec: PreparedSpec) -> Result:
+    """List real threads as untested, if the code is written for them and nothing is violated."""
+    description = spec.loaded.description
+    if description is None or description.control.thread_use is None or result.violations:
+        return result
+    use, span = description.control.thread_use
+    cause = AtomicCalls(use, span if span.line else spec.loaded.module.span)
+    return replace(result, untested=(*result.untested, VacuousPass("real threads", cause)))
 
 
 def _with_compiler_memory_note(result: Result) -> Result:

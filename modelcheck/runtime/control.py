@@ -24,6 +24,7 @@ from modelcheck.lang.order import Place, class_of, in_order, is_a
 from modelcheck.lang.sorts import Sort, SortMeta
 from modelcheck.runtime.searches import Search, is_unordered
 from modelcheck.runtime.structure import PyObject, is_generated, sort_key
+from modelcheck.source.span import Span
 
 _ALL, _FIRST, _SECOND, _REST = slice(None), slice(1), slice(1, 2), slice(1, None)
 _CONSUMERS: Final[dict[PyObject, dict[str, slice]]] = {
@@ -86,6 +87,10 @@ class IterationLimit(BaseException):
     """A step ran out of iterations; a spec's `except Exception` does not catch this."""
 
 
+class NeedsThread(BaseException):
+    """A step waits for a thread or leaves one.  `args` are the problem, a fix and any span."""
+
+
 class StepControl:
     """The state of the hooks, for one execution of a spec's file."""
 
@@ -112,7 +117,9 @@ class StepControl:
         self.identity_operand: Callable[[PyObject], PyObject] = lambda obj: obj
         """Receives and returns the right operand of each `is`."""
         self.call: Callable[..., PyObject] = call
-        """Calls spec code with arguments; it may watch for clocks and randomness."""
+        """Calls spec code with arguments; it may watch for clocks, randomness and threads."""
+        self.thread_use: tuple[str, Span] | None = None
+        """What shows that the code is written for threads, such as "starts a thread", and where."""
         self.watch_default: Callable[[list[str]], AbstractContextManager[object]] = nullcontext
         """Does the same for the default of a field in the classes with these names."""
         self.accept_timer: Callable[[PyObject, PyObject], bool] = lambda _owner, _key: False

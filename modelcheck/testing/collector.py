@@ -441,6 +441,8 @@ class SpecTest(pytest.Item):
                 for line in result.untested:
                     if line in result.vacuous:
                         self._warn_without_failing(UntestedWarning(f"vacuous liveness: {line}"))
+                    elif line in result.atomic_calls:
+                        self._warn_without_failing(UntestedWarning(line))
                     elif line in result.mistyped:
                         self._warn_without_failing(UntestedWarning(f"vacuous claim: {line}"))
                     else:

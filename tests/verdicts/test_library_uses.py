@@ -52,6 +52,7 @@ PLUGINS = {
     "both": "from . import flip, same",
     "hook": "import gates\nassert not gates.HOOKS\ngates.HOOKS.append(abs)",
     "kind": "import gates\nclass Kind(gates.Base): pass",
+    "tally": "n = 0\ndef tally():\n global n; n += 1; return n",
     "state": "SEEN = set()\ndef size(): return len(SEEN)",
 }
 
@@ -387,6 +388,9 @@ def test_the_count_of_stored_orders_does_not_depend_on_the_hash_seed(
 # The help for a library's global
 
 COLLECT = "def collect(seen): seen.add(len(seen))\n"
+LOCKED = (
+    "import threading\nclass Table:\n def __init__(self, lock): self.lock, self.ids = lock, set()"
+)
 GLOBALS = {
     "variable": ("n = 0", "global n; n += 1; self.seen = n"),
     "container": ("SEEN = {'ids': set()}", "collect(SEEN['ids'])"),
@@ -399,6 +403,22 @@ GLOBALS = {
     "instance": ("class Ids: n = 0\nIDS = Ids()", "IDS.n += 1; self.seen = IDS.n"),
     "iterator": ("import itertools\nIDS = itertools.count()", "self.seen = next(IDS)"),
     "event": ("import threading\nON = threading.Event()", "self.seen = ON.is_set(); ON.set()"),
+    "beside a lock": (
+        "import threading\nSEEN = {'lock': threading.Lock()}",
+        "with SEEN['lock']: SEEN[len(SEEN)] = 1",
+    ),
+    "gains a lock": (
+        "import threading\nHELD = []",
+        "self.seen = len(HELD); HELD.append(threading.Lock())",
+    ),
+    "loses a lock": (
+        "import threading\nFREE = [threading.Lock(), threading.Lock()]",
+        "self.seen = len(FREE); del FREE[:1]",
+    ),
+    "constructor with arguments": (
+        f"{LOCKED}\nIDS = Table(threading.Lock()); IDS.n = 0",
+        "IDS.n += 1; self.seen = IDS.n",
+    ),
     "default": ("def add(seen=set()): collect(seen)", "add()"),
     "keyword default": ("def add(*, seen=set()): collect(seen)", "add()"),
     "static": ("class Job:\n @staticmethod\n def add(seen=set()): collect(seen)", "Job.add()"),
@@ -411,12 +431,14 @@ GLOBALS = {
 }
 
 
-def assert_help_works(mc, project, top: str, toggle: str, header: str = "") -> None:
+def assert_help_works(
+    mc, project, top: str, toggle: str, header: str = "", module: str = "gates"
+) -> None:
     parts = {"top": COLLECT + top, "toggle": toggle}
     done = mc("check", project(header=header, **parts))
     assert_refused(done, "MC402")
-    assert "in the module `gates`" in done.text
-    *code, _, imports, patch = re.findall("`(.*?)`", done.text.partition("= help:")[2])
+    assert f"in the module `{module}`" in done.text
+    *code, _, imports, patch = re.findall("`(.*?)`", re.findall("= help:.*", done.text)[0])
     step = f"{code[0]}\n self.gate.toggle()"
     if len(code) > 1:  # a closure
         step = f"{code[0]}\ntry: self.gate.toggle()\nfinally: {code[1]}"
@@ -427,6 +449,25 @@ def assert_help_works(mc, project, top: str, toggle: str, header: str = "") -> N
 @pytest.mark.parametrize("kind", GLOBALS)
 def test_the_help_for_the_global_of_a_library_works(mc, project, kind: str) -> None:
     assert_help_works(mc, project, *GLOBALS[kind])
+
+
+def test_the_help_works_for_a_module_that_its_package_hides(mc, project) -> None:
+    top = "from .tally import tally"
+    assert_help_works(mc, project, top, "self.seen = tally()", module="gates.tally")
+
+
+@pytest.mark.parametrize(
+    ("top", "toggle"),
+    [
+        (f"{LOCKED}\nTABLE = Table(threading.Lock())", "collect(TABLE.ids)"),
+        (f"{LOCKED}\nALL = [Table(threading.Lock())]", "collect(ALL[0].ids)"),
+        ("class Job: pass", "self.seen = Job.n = getattr(Job, 'n', 0) + 1"),
+    ],
+)
+def test_no_patch_is_suggested_that_would_raise(mc, project, top: str, toggle: str) -> None:
+    done = mc("check", project(top=COLLECT + top, toggle=toggle))
+    assert_refused(done, "MC402")
+    assert "help: replace the function that changes it" in done.text
 
 
 def test_the_help_works_for_a_global_that_the_spec_imports(mc, project) -> None:

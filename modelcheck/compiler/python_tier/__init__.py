@@ -10,6 +10,7 @@ such a program, `TransitionSystem(program)` returns the subclass in `engines/pyt
     late_sources              read the modules that only functions import
     input_guard, input_reads  refuse a clock or randomness that a step calls, unless it is only
                               logged or added to a library's statistic
+    thread_guard              refuse a step that waits for a thread or leaves one; notice locks
     constant_comparisons      warn of comparisons of unrelated types in claims
     effects                   find side effects, and the searches that stop at a match
 

@@ -34,6 +34,7 @@ from modelcheck.compiler.python_tier.observations import (
     assume_observations,
     find_observations,
 )
+from modelcheck.compiler.python_tier.thread_guard import guard_threads
 from modelcheck.compiler.python_tier.type_hints import (
     HintAnalyser,
     is_compound,
@@ -99,6 +100,7 @@ def declare(
     installed = installed_modules(modules, KNOWN_PACKAGES) if reads_packages else []
     with _guard_inputs(loaded, name, modules + installed, external + installed, caches.control):
         executed = loaded.executed.run_instrumented(instrumentation(caches))
+    guard_threads(modules, caches.control, by_paths=options.path_cause is not None)
     file = replace(
         loaded,
         namespace=executed.namespace,

@@ -60,7 +60,7 @@ def untested_message(
     untested: vacuity.VacuousPass, module: Module, sources: Mapping[str, SourceFile]
 ) -> str:
     """Return `vacuity_line` with a lead-in, for reports that have no label column."""
-    if isinstance(untested.cause, vacuity.StuckInstance):
+    if isinstance(untested.cause, vacuity.StuckInstance | vacuity.AtomicCalls):
         return vacuity_line(untested, module, sources)
     lead = "vacuous liveness" if untested.is_vacuous_liveness else "vacuous claim"
     return f"{lead}: {vacuity_line(untested, module, sources)}"
@@ -92,7 +92,7 @@ def vacuity_json(
 
 def vacuity_span(untested: vacuity.VacuousPass, module: Module) -> Span:
     """Return the span of the responsible clause, premise or action, or else of the claim."""
-    if isinstance(untested.cause, vacuity.MistypedComparison):
+    if isinstance(untested.cause, vacuity.MistypedComparison | vacuity.AtomicCalls):
         return untested.cause.span
     if untested.name in module.promises():
         return module.promises()[untested.name]
@@ -121,6 +121,11 @@ def _vacuity_message(
             return f"`{parameter}` makes no difference, as it is never read"
         case vacuity.MistypedComparison(message):
             return message
+        case vacuity.AtomicCalls(use):
+            return (
+                "each call ran atomically; to find a race or deadlock within one, model it as a"
+                f" `@process` that yields where another thread can run. The code {use}"
+            )
         case vacuity.NeverFinal():
             return "no reachable state is final"
         case vacuity.NeverRecovered(binding):

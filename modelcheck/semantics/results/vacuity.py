@@ -67,6 +67,17 @@ class MistypedComparison:
 
 
 @frozen(slots=True)
+class AtomicCalls:
+    """The code is written for threads, as its `use` at `span` shows, but no call was interrupted.
+
+    The spec may mean just that, so this is only a note, which manifests ignore.
+    """
+
+    use: str
+    span: Span
+
+
+@frozen(slots=True)
 class NeverFinal:
     """No reachable state satisfies the `@final` predicate."""
 
@@ -154,6 +165,7 @@ VacuityCause: TypeAlias = (
     UnreachedClause
     | UnusedParameter
     | MistypedComparison
+    | AtomicCalls
     | NeverFinal
     | NeverRecovered
     | EmptyFairSet

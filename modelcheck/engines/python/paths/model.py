@@ -33,6 +33,7 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import Place
+from modelcheck.runtime.control import NeedsThread
 from modelcheck.runtime.description import ActionGuards, MethodDescription, SpecDescription
 from modelcheck.runtime.structure import PyObject, sort_key
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
@@ -138,6 +139,8 @@ class PathModel(Model):
                     run.take(move)
         except choices.STOPPING_EXCEPTIONS:
             raise
+        except NeedsThread as error:  # The guard may notice a thread only in a later run.
+            raise self._locator.rejection(error, method.name, method.span) from None
         except BaseException as error:  # noqa: BLE001  # user code may raise anything
             span = self._locator.raised_at(error) or method.span
             diagnostic = errors.Nondeterminism(
@@ -370,6 +373,7 @@ class PathClaims(Claims):
         by_final = [self._hits(final, state) for final in self._finals]
         if not all(by_final):
             return []
+        self._model.run(state.path)  # Only a second run may show that a thread is still at work.
         raised = [hit for hits in by_final for hit in hits if hit.raiser]
         is_wanted = is_selected("deadlock", self._names)
         return raised or ([Hit("deadlock", ClaimKind.DEADLOCK)] if is_wanted else [])

@@ -96,7 +96,7 @@ class Run:
         """Call the spec's code.  Raises: what it raises; `IterationLimit`."""
         control = self._description.control
         control.fuel = MAX_ITERATIONS
-        result = self.context.run(function, *arguments)
+        result = self.context.run(control.call, function, *arguments)
         if control.fuel < 0:  # A task has caught the exception.
             raise IterationLimit
         return result

@@ -36,7 +36,7 @@ from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.lang.intrinsics import SetMembers
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit, SkippedError
+from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit, NeedsThread, SkippedError
 from modelcheck.runtime.description import TypeHint
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import HeldReference
@@ -208,7 +208,13 @@ class StepChooser(ActionContext):
 
 # --- Watch spec code while it runs: limit its output, and find the line at which it misbehaves.
 
-REJECTING_EXCEPTIONS: Final = (IterationLimit, ChoiceLimit, RecursionError, SkippedError)
+REJECTING_EXCEPTIONS: Final = (
+    IterationLimit,
+    ChoiceLimit,
+    RecursionError,
+    SkippedError,
+    NeedsThread,
+)
 """They reject the spec, through `Locator.rejection`."""
 STOPPING_EXCEPTIONS: Final = (
     KeyboardInterrupt,
@@ -305,6 +311,9 @@ class Locator:
             span = self.raised_at(cause) or default
             text = format_exception(cause)
             return SpecError(errors.DictOrderDependence(error.args[0], step, text, span=span))
+        if isinstance(error, NeedsThread):
+            problem, hint, span = error.args
+            return SpecError(errors.ThreadDependence(step, problem, hint, span=span or default))
         limit = f"{MAX_ITERATIONS:,} loop iterations"
         if isinstance(error, ChoiceLimit):
             limit = f"{MAX_CHOICES} choices"

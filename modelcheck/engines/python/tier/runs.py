@@ -208,6 +208,9 @@ class MethodRunner:
         self.blank_state = (ABSENT,) * self.instances.size
         """The state in which no field is set, from which `@init` starts."""
 
+        self.suits_paths = False
+        """Whether a rejection may advise a search by paths.  `system.py` sets it."""
+
         # What the runs have found
         self.findings = Findings()
         self.slow_mode_names: dict[str, str] = {}
@@ -249,6 +252,8 @@ class MethodRunner:
             library.restore()
             if isinstance(error, SpecError) and _has_event_loop(self._namespaces):
                 raise errors.EventLoopRejection(*error.diagnostics) from None
+            if isinstance(error, SpecError) and self.suits_paths:
+                raise errors.with_paths_advice(error) from None
             raise
         finally:
             current_run.reset(token)
@@ -521,4 +526,5 @@ class MethodRunner:
         if isinstance(error, errors.UnsavableLocal):
             raise SpecError(InvalidLocal(*error.args, span=span))
         step = callee.describe(binding.labels)
-        raise SpecError(errors.UnsupportedValue(step, *error.args, span=span))
+        is_graph = self.instances.is_graph
+        raise SpecError(errors.UnsupportedValue(step, *error.args, is_in_graph=is_graph, span=span))

@@ -80,6 +80,7 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
             description.control.presumes_values = may_presume and PRESUMES_VALUES.get()
         self.steps = StepRunner(description, module.actions, may_merge_states=may_merge_states)
         self.runner = runner = self.steps.runner
+        runner.suits_paths = not description.is_abstract and _suits_paths(module)
         self._methods, self._module = description.methods, module
         guards = (
             (module.temporal, claims.guarded_formula),
@@ -185,6 +186,14 @@ class PythonTierRuntime(ClaimProvider, transition_system.SystemProvider):
     def step_weight(self) -> int:
         """Return how many ordinary steps in CPython one step of this spec is worth."""
         return self.runner.instances.step_weight()
+
+
+def _suits_paths(module: Module) -> bool:
+    """Return whether a search by paths would check an invariant, or else all that is claimed."""
+    if any(claim.kind.is_state_invariant and not claim.over_steps for claim in module.claims):
+        return True
+    is_beyond_paths = (claim.over_steps or claim.kind.spans_states for claim in module.claims)
+    return not (module.temporal or module.refinements or any(is_beyond_paths))
 
 
 def _are_same(labels: Sequence[PyObject], values: Sequence[Value]) -> bool:

@@ -141,7 +141,7 @@ class CacheAudit:
         # The strict group has a library's object if the spec has imported it by name.
         site = (snapshot.strict.sites | self._library.sites).get(culprit, Site(object()))
         if culprit in self._library.sites:
-            error = replace(error, instead=REPLACE_FUNCTION)
+            error = replace(error, instead=REPLACE_FUNCTION, is_library_global=True)
         imports = self._library.imports
         if site.owner is imports.loaded:
             return replace(
@@ -151,7 +151,8 @@ class CacheAudit:
                 " at the top of the spec",
             )
         with self._import_scope:
-            return with_patch_hint(error, site, snapshot.library_modules())
+            undo = self._instances.monitor.restore
+            return with_patch_hint(error, site, snapshot.library_modules(), undo)
 
     def _advances_again(self, counters: set[int], run: Callable[[], object]) -> bool:
         """Return whether each counter has changed in the last run, or does from the original.

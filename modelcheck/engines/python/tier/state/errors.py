@@ -15,6 +15,7 @@ import gc
 import sys
 from collections.abc import Iterator, MappingView
 from contextvars import Context
+from dataclasses import field, replace
 from typing import Final
 
 from modelcheck.engines.python.tier.state.frames import CapturedLocal
@@ -33,6 +34,25 @@ PATHS_HINT: Final = (
 )
 
 
+_PATHS_ADVICE: Final = (
+    "or have `mc check` search by paths, which can find a violation but",
+    "never says `holds`: add the unused field",
+    "`loop: EventLoop = EventLoop()` and",
+    "`from modelcheck.components import EventLoop`, and reset in `@init`",
+    "any global that the steps change and read",
+)
+
+
+class _CopyRefusal(Diagnostic):
+    """An error that a search by paths may not have, since it neither copies nor watches."""
+
+    suggests_paths: bool = field(default=False, kw_only=True)
+
+    @property
+    def help_lines(self) -> tuple[str, ...]:
+        return _PATHS_ADVICE if self.suggests_paths else ()
+
+
 class SharedMutation(Diagnostic):
     """A step mutates an object that is reachable from two places."""
 
@@ -48,7 +68,7 @@ class SharedMutation(Diagnostic):
     second: str
 
 
-class GlobalMutation(Diagnostic):
+class GlobalMutation(_CopyRefusal):
     """Spec code changes a global, a class attribute or a default argument."""
 
     code = "MC402"
@@ -60,6 +80,7 @@ class GlobalMutation(Diagnostic):
     sharing_fields: frozenset[str] = frozenset()
     """The fields whose defaults have the changed object, and may get copies of it instead."""
     instead: str = "keep the value in a field of the spec, or modify a copy"
+    is_library_global: bool = False
 
 
 class ClaimMutation(Diagnostic):
@@ -121,7 +142,7 @@ class EndlessStep(Diagnostic):
     limit: str
 
 
-class UnsupportedValue(Diagnostic):
+class UnsupportedValue(_CopyRefusal):
     """The state holds something that cannot be copied and compared."""
 
     code = "MC407"
@@ -135,6 +156,8 @@ class UnsupportedValue(Diagnostic):
     """Whether the state holds a coroutine, a generator, a task or the like."""
     is_library_global: bool = False
     """Whether the value is not in the state, but in a library's global that cannot be watched."""
+    is_in_graph: bool = False
+    """Whether a step has left the value in the state, and not even an object graph can hold it."""
 
 
 class StateDependentFormula(Diagnostic):
@@ -211,6 +234,18 @@ class CopiedMembers(Diagnostic):
     field: str
 
 
+class ThreadDependence(Diagnostic):
+    """A step waits for another thread, or leaves work to one."""
+
+    code = "MC414"
+    message_template = "`{step}` {problem}"
+    help_template = "{instead}"
+
+    step: str
+    problem: str
+    instead: str
+
+
 def graph_may_help(rejection: Diagnostic) -> bool:
     """Return whether a spec that is rejected with trees for states is to be tried with graphs.
 
@@ -225,6 +260,19 @@ def graph_may_help(rejection: Diagnostic) -> bool:
 
 class EventLoopRejection(SpecError):
     """A step of a spec that has its own event loop is rejected."""
+
+
+def with_paths_advice(error: SpecError) -> SpecError:
+    """Return the rejection of a step, with advice if an event loop would get it searched."""
+    match error.diagnostics:
+        case [
+            GlobalMutation(is_library_global=True)
+            | UnsupportedValue(is_library_global=True)
+            | UnsupportedValue(is_in_graph=True, has_suspended_code=False) as cause
+        ]:
+            return SpecError(replace(cause, suggests_paths=True))
+        case _:
+            return error
 
 
 def needs_paths(error: SpecError) -> bool:

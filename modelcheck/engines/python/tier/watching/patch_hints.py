@@ -13,8 +13,9 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Iterable, Mapping
-from copy import deepcopy
+from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
+from contextlib import suppress
+from copy import copy, deepcopy
 from dataclasses import replace
 from itertools import repeat
 from types import CellType, FrameType, FunctionType, ModuleType
@@ -38,7 +39,7 @@ REPLACE_FUNCTION: Final = (
     "replace the function that changes it, with `unittest.mock.patch.object` around the call,"
     " by one that keeps the value in a field"
 )
-"""The help for a library's object that no variable holds."""
+"""The help for a library's object that no variable holds, or that nothing can stand in for."""
 
 
 class _Variable(NamedTuple):
@@ -60,28 +61,40 @@ class _Variable(NamedTuple):
         return f'patch.object({self.path}, "{self.attribute}", {replacement})'
 
 
-def with_patch_hint(error: GlobalMutation, site: Site, modules: Iterable[str]) -> GlobalMutation:
-    """Add the module and the remedy to the error for a change, if `modules` hold its site."""
+def with_patch_hint(
+    error: GlobalMutation, site: Site, modules: Sequence[str], undo: Callable[[], object]
+) -> GlobalMutation:
+    """Add the module and the remedy to the error for a change, if `modules` hold its site.
+
+    The remedy will run before the change, so it is tried on what `undo` leaves.
+    """
     found = _variables_to_patch(site, _list_variables(modules))
     if not found:
         return error
     variable, *aliases = found
+    error = replace(error, what=f"{error.what} in the module `{variable.module}`")
+    undo()
+    originals = {(id(old.owner), old.attribute): old.value for old in _list_variables(modules)}
+    key = id(variable.owner), variable.attribute
+    is_shallow = variable.value is site.owner
+    template = _stand_in(originals[key], is_shallow=is_shallow) if key in originals else None
+    if template is None:
+        return replace(error, instead=REPLACE_FUNCTION)
     name, imported = variable.name, {variable.module}
     if _has_type(variable.owner, CellType):  # `patch.object` fails when it restores a cell.
-        name, fresh = f"cell.{_CELL}", _fresh_value(variable.value, "saved")
+        name, fresh = f"cell.{_CELL}", template.format("saved")
         remedy = (
             f"run `cell = {variable.path}; saved = {name}; {name} = {fresh}` before the call,"
             f" and `{name} = saved` in a `finally` after it"
         )
     else:
-        patches = variable.patch(_fresh_value(variable.value, name))
+        patches = variable.patch(template.format(name))
         for alias in aliases:
             patches += f", {alias.patch(name)}"
             imported.add(alias.module)
         remedy = f"run the call under `with {patches}:`"
     return replace(
         error,
-        what=f"{error.what} in the module `{variable.module}`",
         instead=f"{remedy}, which forgets the change; if a later step needs it, take the new value"
         f" from a field, and assign `{name}` to that field right after the call",
         imports=(f"import copy, {', '.join(sorted(imported))}", "from unittest.mock import patch"),
@@ -98,7 +111,7 @@ def _list_variables(modules: Iterable[str]) -> list[_Variable]:
 
     for module in modules:
         namespace = vars(sys.modules[module])
-        add(module, namespace, module, namespace)
+        add(module, namespace, _module_path(module), namespace)
     for variable in found:  # grows during iteration
         module, owner = variable.module, variable.value
         if id(owner) in seen or not _has_type(owner, _OWNERS):
@@ -134,13 +147,32 @@ def _variables_to_patch(site: Site, known: list[_Variable]) -> list[_Variable]:
     return []
 
 
-def _fresh_value(value: PyObject, name: str) -> str:
-    """Return an expression that can stand in for the value of `name` during one call."""
-    try:
-        is_cache = hasattr(deepcopy(value), "cache_info")
-    except Exception:  # noqa: BLE001  # It has a lock, say.
-        return f"type({name})()"
-    return f"{name}.__wrapped__" if is_cache else f"copy.deepcopy({name})"
+def _module_path(module: str) -> str:
+    """Return an expression for a module.  `from .cache import cache` hides it in its package."""
+    package, _, name = module.rpartition(".")
+    if not package:
+        return module
+    if getattr(sys.modules.get(package), "__dict__", {}).get(name) is sys.modules[module]:
+        return f"{_module_path(package)}.{name}"
+    return f'__import__("sys").modules["{module}"]'
+
+
+def _stand_in(value: PyObject, *, is_shallow: bool) -> str | None:
+    """Return an expression in `{}` that can replace a value during one call, if one works.
+
+    `is_shallow` says that the value itself has changed, and not an object within it.
+    """
+    with suppress(Exception):  # It has a lock, say.
+        return "{}.__wrapped__" if hasattr(deepcopy(value), "cache_info") else "copy.deepcopy({})"
+    with suppress(Exception):
+        if is_shallow and copy(value) is not value:
+            return "copy.copy({})"
+    with suppress(Exception):
+        # A new instance has lost any entries, and its constructor may need arguments.
+        if not (_has_type(value, Sized) and len(value)):
+            type(value)()
+            return "type({})()"
+    return None
 
 
 def _has_type(obj: object, classes: type | tuple[type, ...]) -> bool:
