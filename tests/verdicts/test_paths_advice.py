@@ -51,6 +51,11 @@ def project(write, tmp_path, monkeypatch):
     "parts",
     [
         HELD,
+        {"top": "SEEN = set()", "use": "self.seen = len(SEEN); SEEN.add(self.left > 0)"},
+        {
+            "top": "MODE = {}",
+            "use": "self.first = MODE.setdefault('first', self.left)",
+        },
         {"top": "LOG = queue.SimpleQueue()", "use": "LOG.put(1)"},
         {"use": "self.rest = iter([1])"},
         {"use": "self.lock = threading.Lock(); self.lock.acquire()"},

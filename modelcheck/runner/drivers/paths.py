@@ -227,6 +227,8 @@ class _PathSearch(SequentialBFS):
         """Return the trace of a hit.  Raises: `_NotRepeatableError`."""
         state_id, last = located.where
         hit, path = located.hit, self._states[state_id].path if last is None else last.target.path
+        if hit.kind is ClaimKind.DEADLOCK:  # Only a second run may show a thread that is at work.
+            self._paths.trace(path)
         replayed = _replay_in_new_interpreter(self._spec, path, hit)
         if replayed is None:
             raise _NotRepeatableError(hit)

@@ -373,7 +373,6 @@ class PathClaims(Claims):
         by_final = [self._hits(final, state) for final in self._finals]
         if not all(by_final):
             return []
-        self._model.run(state.path)  # Only a second run may show that a thread is still at work.
         raised = [hit for hits in by_final for hit in hits if hit.raiser]
         is_wanted = is_selected("deadlock", self._names)
         return raised or ([Hit("deadlock", ClaimKind.DEADLOCK)] if is_wanted else [])

@@ -37,6 +37,7 @@ from modelcheck.engines.python.tier.stored_orders import StoredOrders
 from modelcheck.ir.module import Action
 from modelcheck.runtime.slow_modes import SlowMode
 from modelcheck.runtime.structure import PyObject
+from modelcheck.source.diagnostic import SpecError
 
 _target: Final = attrgetter("target")
 
@@ -168,7 +169,10 @@ class Expander:
             return
         state = state and runner.instances.split_mirror(state)[0]
         observe = partial(self._observe, state, self.selection)
-        runner.cache_audit.check(SUCCESSORS, observe)
+        try:
+            runner.cache_audit.check(SUCCESSORS, observe)
+        except SpecError as error:
+            raise runner.towards_paths(error) from None
         self._address_audit.sample(state, observe)
 
     def _observe(self, state: InternedState | None, selection: Selection | None) -> Steps:

@@ -250,10 +250,8 @@ class MethodRunner:
             # imported: `test_a_restart_forgets_the_changes_to_a_library`.
             self.instances.monitor.check_members()
             library.restore()
-            if isinstance(error, SpecError) and _has_event_loop(self._namespaces):
-                raise errors.EventLoopRejection(*error.diagnostics) from None
-            if isinstance(error, SpecError) and self.suits_paths:
-                raise errors.with_paths_advice(error) from None
+            if isinstance(error, SpecError):
+                raise self.towards_paths(error) from None
             raise
         finally:
             current_run.reset(token)
@@ -262,6 +260,12 @@ class MethodRunner:
             # A graph labels the arguments of the calling claim by their places in `heap.root`.
             if self.instances.is_graph:
                 heap.root = root
+
+    def towards_paths(self, error: SpecError) -> SpecError:
+        """Return a step's rejection in a form that leads to a search by paths, or advises one."""
+        if _has_event_loop(self._namespaces):
+            return errors.EventLoopRejection(*error.diagnostics)
+        return errors.with_paths_advice(error) if self.suits_paths else error
 
     def callee(self, index: int) -> Callee:
         return self.init if index == INIT_ACTION else self.actions[index]

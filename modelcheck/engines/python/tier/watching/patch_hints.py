@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
+from collections.abc import Callable, Iterable, Mapping, Sized
 from contextlib import suppress
 from copy import copy, deepcopy
 from dataclasses import replace
@@ -62,19 +62,21 @@ class _Variable(NamedTuple):
 
 
 def with_patch_hint(
-    error: GlobalMutation, site: Site, modules: Sequence[str], undo: Callable[[], object]
+    error: GlobalMutation, site: Site, modules: Iterable[str], undo: Callable[[], object]
 ) -> GlobalMutation:
     """Add the module and the remedy to the error for a change, if `modules` hold its site.
 
     The remedy will run before the change, so it is tried on what `undo` leaves.
     """
-    found = _variables_to_patch(site, _list_variables(modules))
+    namespaces = {module: (_module_path(module), vars(sys.modules[module])) for module in modules}
+    found = _variables_to_patch(site, _list_variables(namespaces))
     if not found:
         return error
     variable, *aliases = found
-    error = replace(error, what=f"{error.what} in the module `{variable.module}`")
-    undo()
-    originals = {(id(old.owner), old.attribute): old.value for old in _list_variables(modules)}
+    what = f"{error.what} in the module `{variable.module}`"
+    error = replace(error, what=what, is_library_global=True)
+    undo()  # It may also remove modules from `sys.modules`.
+    originals = {(id(old.owner), old.attribute): old.value for old in _list_variables(namespaces)}
     key = id(variable.owner), variable.attribute
     is_shallow = variable.value is site.owner
     template = _stand_in(originals[key], is_shallow=is_shallow) if key in originals else None
@@ -101,17 +103,19 @@ def with_patch_hint(
     )
 
 
-def _list_variables(modules: Iterable[str]) -> list[_Variable]:
-    """Return the variables of `modules`, and of the classes and functions that those hold."""
+def _list_variables(modules: Mapping[str, tuple[str, Mapping[str, object]]]) -> list[_Variable]:
+    """Return the variables of modules, and of the classes and functions that those hold.
+
+    `modules` has the expression for each module, and its namespace.
+    """
     found, seen = list[_Variable](), set[int]()
 
     def add(module: str, owner: PyObject, path: str, values: Mapping[str, object]) -> None:
         for value, attribute in variables(values, ""):
             found.append(_Variable(module, owner, path, attribute, value))
 
-    for module in modules:
-        namespace = vars(sys.modules[module])
-        add(module, namespace, _module_path(module), namespace)
+    for module, (path, namespace) in modules.items():
+        add(module, namespace, path, namespace)
     for variable in found:  # grows during iteration
         module, owner = variable.module, variable.value
         if id(owner) in seen or not _has_type(owner, _OWNERS):
