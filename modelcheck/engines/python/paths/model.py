@@ -35,6 +35,7 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import Place
+from modelcheck.runtime.control import NeedsThread
 from modelcheck.runtime.description import ActionGuards, MethodDescription, SpecDescription
 from modelcheck.runtime.structure import PyObject, sort_key
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
@@ -147,6 +148,8 @@ class PathModel(Model):
                     run.take(move)
         except choices.STOPPING_EXCEPTIONS:
             raise
+        except NeedsThread as error:  # The guard may notice a thread only in a later run.
+            raise self._locator.rejection(error, method.name, method.span) from None
         except BaseException as error:  # noqa: BLE001  # user code may raise anything
             span = self._locator.raised_at(error) or method.span
             raise self._not_repeatable(method, span) from None
