@@ -114,6 +114,8 @@ class EngineOptions:
     engine: Engine = Engine.AUTO
     uses_symmetry: bool = True
     """Whether the native engine may store one state for each orbit."""
+    drops_dead_messages: bool = False
+    """Whether to remove the messages that stay ignored: see `runner/dead_messages/`."""
     workers: int | None = None
     """The native engine's thread count per node; with `None`, each node chooses its own."""
     liveness_memo: dict[Any, Any] | None = None  # a `LivenessMemo`, whose module imports this one

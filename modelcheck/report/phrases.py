@@ -51,6 +51,7 @@ _REASON_TEXTS: Final = {
     Reason.NOT_HUNTED: "not tested by a hunt",
     Reason.MERGED: "no violation found, but merged paths may hide one",
     Reason.NOT_BY_PATHS: "not checked, as the states hold suspended code",
+    Reason.DROPPED: "it could see a dropped message; check it without `--drop-dead-messages`",
     Reason.ASSUMPTION: "an assumption is false",
     Reason.STOPPED: "stopped at the first violation",
     Reason.EVALUATION: "raises an exception in some state (see `evaluation`)",

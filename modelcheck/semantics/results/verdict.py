@@ -78,6 +78,8 @@ class Reason(Enum):
     """A search whose states are paths has ended, but its key may have merged states that differ."""
     NOT_BY_PATHS = "not-by-paths"
     """The claim is about steps or behaviours, which such a search does not check."""
+    DROPPED = "dropped-messages"
+    """The claim could see a dead message, or its delivery, and the search has dropped those."""
     ASSUMPTION = "assumption"
     """An assumption is false for the parameters, so nothing was explored."""
     STOPPED = "stopped at the first violation"
@@ -405,6 +407,19 @@ class Restart:
 
 
 @frozen(slots=True)
+class DeadMessages:
+    """A search has dropped the dead messages of the fields `networks`, so its counts are smaller.
+
+    Its traces need not be shortest ones.  It ran `rounds` times, since some messages had revived.
+    """
+
+    networks: tuple[str, ...]
+    rounds: int
+    has_lost_symmetry: bool
+    """Whether the usual search would have used symmetry reduction."""
+
+
+@frozen(slots=True)
 class Limits:
     """Resource limits of a search; `None` means unlimited."""
 
@@ -537,6 +552,7 @@ class Result:
 
     If the accelerator has searched, these are those reasons: why it had no symmetry reduction.
     """
+    dead_messages: DeadMessages | None = None
     has_path_states: bool = False
     """Whether states held suspended code, and were rebuilt by running their steps again."""
     path_gaps: tuple[str, ...] = ()
