@@ -106,6 +106,10 @@ class VisitedSet(Protocol):
         """Return a step into an orbit.  Raises: `Undecidable` if the engine does not list one."""
         ...
 
+    def dropped_deliveries(self, state: State, /) -> Sequence[EngineStep]:
+        """Return the steps of a state that take a message which the search drops as dead."""
+        ...
+
     @property
     def witnesses(self) -> Sequence[Witness]:
         """For each branch, the first state that took it and a few others; in search order."""

@@ -71,6 +71,8 @@ _LATER_ALLOWANCE: Final = 4
 _STATES_PER_WITNESS: Final = 400
 _MAX_SKIPPED: Final = 4
 """So many further witnesses are compared without a path.  Each costs as much as three steps."""
+_MAX_DELIVERIES: Final = 4
+"""The dropped messages that are delivered at the end of a walk."""
 _MAX_TRACED_STEPS: Final = 256
 """A walk does not ask for the branches of a state with more steps, unless it goes to a witness."""
 
@@ -123,6 +125,8 @@ class Sampler:
         """The states whose transitions the tour takes, unless it takes all."""
         self.toured = self.discovered = 0
         """The transitions that the tour has taken, and those that it knows of."""
+        self.delivered = 0
+        """The number of dropped messages whose delivery has changed nothing."""
         self.is_complete = self.is_reduced = False
         """Whether the tour took every transition; whether only from one state of each orbit."""
         self.liveness: list[str] = []
@@ -369,6 +373,26 @@ class Sampler:
                 if walk.is_over:
                     return
                 self._inspect_once(walk, _GUESSES)
+            self._deliver_dropped(walk)
+
+    def _deliver_dropped(self, walk: Walk) -> None:
+        """Deliver some messages that the search has dropped, and see that nothing else changes.
+
+        A walk has kept them for as long as it could, which gives them time to revive.
+        """
+        visited = self._visited
+        for _ in range(_MAX_DELIVERIES):
+            if visited is None or walk.is_over or walk.state is None:
+                return
+            if not (steps := visited.dropped_deliveries(walk.state)):
+                return
+            key, move = visited.key(walk.state), self._random.choice(steps).move
+            step = self._take(walk, move)
+            if step.error is not None or visited.key(step.target) != key:
+                sides = "changes nothing", "has an effect"
+                subject, moves = "the delivery of a dropped message", tuple(walk.live.moves)
+                self._refute_visited_set(Difference(move.action, subject, *sides, moves))
+            self.delivered += 1
 
     # Witnesses
 
@@ -485,6 +509,7 @@ class Sampler:
                     visits[walk.state] += 1
                     if walk.is_over or visits[walk.state] > _MAX_VISITS:
                         break
+                self._deliver_dropped(walk)
             tries += max(1, checker.steps - start)
 
     def _select(self, state: State | None) -> Move:

@@ -417,6 +417,9 @@ def cross_check_rows(
             taken = "1 branch" if branches.taken == 1 else f"{branches.taken:,} branches"
             when = " before the restart" if is_restarted else ""
             yield "", f"compared {branches.compared:,} of the {taken} that ran{when}{advice}"
+        if check.dropped_deliveries:
+            delivered = count_text(check.dropped_deliveries, "dropped message")
+            yield "", f"delivered {delivered}, and nothing changed"
         if check.liveness:
             yield "", f"liveness decided again: {', '.join(check.liveness)}"
         if (tour := check.tour) and tour.left_out:
@@ -563,6 +566,7 @@ def cross_check_json(check: CrossCheck | None) -> dict[str, Json]:
             "refuted": check.refuted,
             "disagreement": disagreement,
             **({"looked_up": check.looked_up} if check.looked_up else {}),
+            **({"dropped": check.dropped_deliveries} if check.dropped_deliveries else {}),
             **({"branches": _branches_json(check.branches)} if check.branches else {}),
             **({"probes": check.probes} if check.probes is not None else {}),
             **({"transitions": _tour_json(check.tour)} if check.tour else {}),

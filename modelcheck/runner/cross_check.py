@@ -469,7 +469,9 @@ class _CrossCheck:
         wants_all = steps == ALL_TRANSITIONS
         is_all = wants_all and stored is not None
         steps = None if wants_all else steps
-        transitions = inf if is_all else steps or _SMALL_TRANSITIONS
+        # Dead messages may disable a guard, so a tour cannot let one state stand for the others.
+        small = 0 if result.dead_messages else steps or _SMALL_TRANSITIONS
+        transitions = inf if is_all else small
         max_runs = _MAX_RUNS
         if counts.generated <= transitions:
             max_runs = ALL_TRANSITIONS if is_all else max(max_runs, _TOUR_RUNS // counts.distinct)
@@ -532,6 +534,7 @@ class _CrossCheck:
             is_expanded=self._live.is_expanded,
             tour=tour if is_all or sampler.discovered else None,
             looked_up=sampler.looked_up,
+            dropped_deliveries=sampler.delivered,
             liveness=tuple(sampler.liveness),
             branches=_count_branches(sampler) if has_probes else None,
             uncompared_fields=tuple(sorted(checker.uncompared_fields)),

@@ -84,10 +84,8 @@ def search_and_cross_check(
     recording = replace(recording, on_violation=keep)
     try:
         try:
-            if _has_monotonic_values(spec.loaded.module):
-                result = _search_modulo_shifts(spec, recording, engine_options, observer)
-            else:
-                result = _select_engine_and_search(spec, recording, engine_options, observer)
+            search = _search_reduced if engine_options.drops_dead_messages else _search_as_usual
+            result = search(spec, recording, engine_options, observer)
         except STOP_EXCEPTIONS as error:
             from modelcheck.runner.drivers.python import empty_result  # slow to load
 
@@ -109,15 +107,41 @@ def search_and_cross_check(
         if result.stopped is Reason.CROSS_CHECK and spec.loaded.module.has_order_sites:
             raise UntestedOrder
         is_green = result.is_search_finished and not result.violations
-        if not (options.finds_dead_code and is_green and searched):
+        if not (options.finds_dead_code and is_green and searched) or result.dead_messages:
             return result
         from modelcheck.runner.dead_code.finder import with_dead_code  # not needed before
 
         limits = options.limits.remaining_after(time.monotonic() - start)
         return with_dead_code(spec.loaded, result, searched, limits)
     finally:
-        for search in searches:
-            search.close()
+        for each in searches:
+            each.close()
+
+
+def _search_as_usual(
+    spec: PreparedSpec, options: Options, engine: EngineOptions, observer: ProgressObserver | None
+) -> Result:
+    if _has_monotonic_values(spec.loaded.module):
+        return _search_modulo_shifts(spec, options, engine, observer)
+    return _select_engine_and_search(spec, options, engine, observer)
+
+
+def _search_reduced(
+    spec: PreparedSpec, options: Options, engine: EngineOptions, observer: ProgressObserver | None
+) -> Result:
+    """Search without dead messages; if the spec does not qualify, say so and search as usual."""
+    start, reason = time.monotonic(), native_unavailable_reason()
+    if reason is None:
+        from modelcheck.runner.dead_messages import networks, search  # loads LLVM
+
+        try:
+            return search.search_without_dead_messages(spec.program, options, engine, observer)
+        except networks.Unfit as unfit:
+            reason = str(unfit)
+    note = f"{spec.loaded.module.name} is searched with its dead messages: {reason}"
+    limits = options.limits.remaining_after(time.monotonic() - start)
+    result = _search_as_usual(spec, replace(options, limits=limits), engine, observer)
+    return replace(result, note="; ".join(filter(None, (note, result.note))))
 
 
 def _with_unchecked_stuck(result: Result, options: Options) -> Result:

@@ -447,6 +447,7 @@ class VisitedView:
         self._branches = lru_cache(_CACHED_STATES)(self._trace)
         self._step_to = lru_cache(_CACHED_KEYS)(self._find_step)  # Paths share their prefixes.
         self._actions = [action.name for action in result.actions]
+        self._drops_messages = result.dead_messages is not None
         self.size = visited.size
         self.depth = 0 if self._tree is None else len(self._tree.level_starts) - 2
         self.has_excluded_states = result.stopped is Reason.CONSTRAINT
@@ -489,6 +490,20 @@ class VisitedView:
                     yield from self._engine.steps_of(state, action)
                     break
         yield from self._engine.steps(state)[0]
+
+    def dropped_deliveries(self, state: _State, /) -> Sequence[EngineStep]:
+        """Return the steps that a state has only for the messages that its stored form lacks."""
+        if not self._drops_messages or self._code is None or (key := self.key(state)) is None:
+            return []
+        stored_steps, partial = self._engine.steps(self._code.unpack(key))
+        # A step that loses any subset of the messages also has further choices.
+        enabled = {(step.move.action, step.move.arguments) for step in stored_steps}
+        return [
+            step
+            for step in self._engine.steps(state)[0]
+            if step.move.action not in partial
+            and (step.move.action, step.move.arguments) not in enabled
+        ]
 
     @cached_property
     def witnesses(self) -> Sequence[Witness]:

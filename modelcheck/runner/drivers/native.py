@@ -213,26 +213,16 @@ class _NativeCheck:
             result = merge_results(merge_results(result, recovery), liveness or LivenessResult(()))
             if self.options.properties is None:
                 result = self._check_stuck(search, capacities, safety, result)
-        self._hand_to_cross_check(system, safety, result)  # Any step above may abandon the search.
+        # Any step above may abandon the search.
+        hand_to_cross_check(system, safety, result, self.group, self.options)
         if self.options.on_stored is not None:
-            self.options.on_stored(_stored(self.module, safety))
+            self.options.on_stored(stored_search(self.module, safety))
         unread = packed_wasteful_ghosts(self.module, safety.result.states, code.layout)
         result = replace(result, unused_ghosts=unread)
         slowdowns = [*safety.fallback.log.slowdowns, *result.slowdowns]
         if (cause := safety.initial_states.fallback_reason) is not None:
             slowdowns.insert(0, Slowdown(cause, (Effect.INITIAL_STATES,)))
         return replace(result, slowdowns=merge_slowdowns(slowdowns))
-
-    def _hand_to_cross_check(
-        self, system: TransitionSystem, safety: SafetySearch, result: Result
-    ) -> None:
-        if self.options.on_searched is not None:
-            sample = partial(_sample_states, safety.result)
-            kernel, initial = safety.result.kernels[-1], safety.initial_states
-            native = NativeSample(kernel, safety.fallback, self.group, initial, sample)
-            visited = _visited(safety) if result.is_search_finished else None
-            expand = partial(_expand_witnesses, safety, visited)
-            self.options.on_searched(Searched(system, visited, native, expand_witnesses=expand))
 
     def _check_stuck(
         self, search: NativeSearch, capacities: Capacities, safety: SafetySearch, result: Result
@@ -428,6 +418,25 @@ class _NativeCheck:
         return replace(result, untested=untested)
 
 
+def hand_to_cross_check(
+    system: TransitionSystem,
+    safety: SafetySearch,
+    result: Result,
+    group: symmetry.SymmetryGroup,
+    options: Options,
+) -> None:
+    """Pass a search to `options.on_searched`, if there is one."""
+    if options.on_searched is not None:
+        sample = partial(_sample_states, safety.result)
+        kernel = safety.result.kernels[-1]
+        if kernel.canonical is None:  # The search may have a reduction outside its kernel.
+            kernel = replace(kernel, canonical=safety.code.kernel.canonical)
+        native = NativeSample(kernel, safety.fallback, group, safety.initial_states, sample)
+        visited = _visited(safety) if result.is_search_finished else None
+        expand = partial(_expand_witnesses, safety, visited)
+        options.on_searched(Searched(system, visited, native, expand_witnesses=expand))
+
+
 def _sample_states(search: SearchResult, size: int) -> list[int]:
     ids = evenly_spaced(search.expanded, size)
     return [search.state(state_id) for state_id in ids if not search.store.is_excluded(state_id)]
@@ -458,7 +467,8 @@ def _expand_witnesses(
     return True
 
 
-def _stored(module: Typed, safety: SafetySearch) -> StoredSearch:
+def stored_search(module: Typed, safety: SafetySearch) -> StoredSearch:
+    """Return what the profile and the restart need of a search."""
     search, store, layout = safety.result, safety.result.store, safety.code.layout
     tracer = cache(lambda: BranchTracer(search.kernels[-1]))
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from modelcheck.engines.native.abi.monitor import monitored_claims
 from modelcheck.engines.native.abi.packing import unpack_state
@@ -133,13 +133,10 @@ class NativeSearch:
             self._new_monitor() if previous is None or resumption is None else previous.monitor
         )
         code, liveness_code = self._compile(module, opt_level, monitor)
-        is_symmetric = self.group.order > 1
+        code, is_symmetric = self._with_reduction(code), self.group.order > 1
         fallback = deadline.run_with_limits(
-            lambda: WideningFallback(
-                self.system,
-                code.layout,
-                code.bits,
-                names,
+            lambda: self._new_fallback(
+                code,
                 is_symmetric=is_symmetric,
                 canonical=code.canonicalise,
                 compiled=module,
@@ -150,9 +147,7 @@ class NativeSearch:
         if previous is not None and resumption is not None:
             fallback.take_over(previous.fallback)
         refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
-        initial = deadline.run_with_limits(
-            lambda: enumerate_initial_states(fallback, self.native.cache)
-        )
+        initial = deadline.run_with_limits(lambda: self._initial_states(code, fallback))
         batches: list[bytes] = []
         masking = sum(1 << action for action in masking_actions(self.system.program.module))
 
@@ -183,7 +178,9 @@ class NativeSearch:
             code.bits.masks(names),
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
-            replace(config, monitor=monitor, records_witnesses=is_cross_checked),
+            self._configured(
+                replace(config, monitor=monitor, records_witnesses=is_cross_checked), code
+            ),
             deadline=deadline,
             optimised_kernel=code.compile_optimised,
             has_initial_violation=lambda: refinement is not None and refinement.has_violation,
@@ -192,6 +189,23 @@ class NativeSearch:
             on_violation=None if report is None else lambda result: report(with_context(result)),
         )
         return with_context(result)
+
+    # A search that stores other states than the spec's overrides the next four methods.
+
+    def _with_reduction(self, code: CompiledSpec) -> CompiledSpec:
+        return code
+
+    def _new_fallback(self, code: CompiledSpec, **options: Any) -> WideningFallback:  # noqa: ANN401  # those of the class
+        names = self.options.properties
+        return WideningFallback(self.system, code.layout, code.bits, names, **options)
+
+    def _initial_states(self, code: CompiledSpec, fallback: WideningFallback) -> InitialStates:
+        return enumerate_initial_states(fallback, self.native.cache)
+
+    def _configured(
+        self, config: interface.SearchConfig, code: CompiledSpec
+    ) -> interface.SearchConfig:
+        return config
 
     def _new_monitor(self) -> Monitor | None:
         module, options = self.system.program.module, self.options

@@ -887,6 +887,8 @@ class CrossCheck:
     is_expanded: bool = False
     tour: Tour | None = None
     looked_up: int = 0
+    dropped_deliveries: int = 0
+    """The dropped messages that the instance has received, to no effect."""
     liveness: tuple[str, ...] = ()
     branches: BranchCount | None = None
     probes: int | None = None

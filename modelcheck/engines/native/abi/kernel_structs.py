@@ -126,6 +126,12 @@ class SearchField(IntEnum):
     """Whether to skip canonicalisation, although the code supports symmetry reduction."""
     FACTS = auto()
     """The array of the liveness monitor, or 0 if the search is not monitored."""
+    SUCCESSOR_HOOK = auto()
+    """0, or a function `(context, state, successors, count)` that may change the successors.
+
+    It returns `count`, or `BAILED_OUT`.
+    """
+    HOOK_CONTEXT = auto()
     LEVEL_END = auto()
     """The first id of the next level, or 0 if the search is not monitored."""
     MAX_LEVELS = auto()

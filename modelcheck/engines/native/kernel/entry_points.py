@@ -467,6 +467,12 @@ def _define_expand_batch(module: LLVMObject, words: int, id_format: StateIdForma
                     capacity - before,
                 )
                 result.set(successor_count)
+                hook = search[SearchField.SUCCESSOR_HOOK]
+                with code.when(hook.differs(0)), code.when(successor_count - 1 < _INT64_MAX):
+                    states = store.offset(state * words), out.offset(before * words)
+                    context = search[SearchField.HOOK_CONTEXT]
+                    result.set(code.call_address(hook, context, *states, successor_count))
+                successor_count = result.get()
                 if has_function(module, "monitor"):
                     steps = out.offset(before * words), actions.offset(before), successor_count
                     _call_monitor(code, words, search, state, *steps)

@@ -170,11 +170,16 @@ class _ParallelBFS:
         self._context[SearchField.STATE_LIMIT] = (
             _NO_LIMIT if states is None else min(states, _NO_LIMIT)
         )
-        self._context[SearchField.EXCLUDED_MASK] = masks.excluded
-        self._context[SearchField.FINAL_MASK] = masks.final
-        self._context[SearchField.ALWAYS_ENABLED] = config.masking_actions
-        self._context[SearchField.NO_SYMMETRY] = config.ignores_symmetry
-        self._context[SearchField.FACTS] = 0 if config.monitor is None else config.monitor.address
+        for field, value in (
+            (SearchField.EXCLUDED_MASK, masks.excluded),
+            (SearchField.FINAL_MASK, masks.final),
+            (SearchField.ALWAYS_ENABLED, config.masking_actions),
+            (SearchField.NO_SYMMETRY, config.ignores_symmetry),
+            (SearchField.FACTS, 0 if config.monitor is None else config.monitor.address),
+            (SearchField.SUCCESSOR_HOOK, config.successor_hook[0]),
+            (SearchField.HOOK_CONTEXT, config.successor_hook[1]),
+        ):
+            self._context[field] = value
         self._begun_levels = U64Array(_LEVELS_PER_CALL)
         self._context[SearchField.LEVEL_STARTS] = self._begun_levels.address
         self._cached_levels = [0] * config.workers

@@ -134,6 +134,8 @@ class SearchConfig:
     requested_workers: int | None = None
     on_kernel: Callable[[Kernel], None] = lambda _: None
     """Receives the first kernel, and each later tier."""
+    successor_hook: tuple[int, int] = (0, 0)
+    """The values of `SearchField.SUCCESSOR_HOOK` and `HOOK_CONTEXT`."""
 
 
 def search_config(
