@@ -311,3 +311,12 @@ def test_a_set_whose_order_cannot_be_repeated_is_named(mc, write, monkeypatch):
     done = mc("check", write("specs/s.py", SPEC.format(options="", calls=3) + indented(TICK)))
     sys.modules.pop("shop", None)
     assert "a set of `function` objects has another order" in done.flat
+
+
+def test_each_run_has_its_own_copy_of_a_default_loop(mc, write):
+    text = SPEC.replace(
+        "from shop import Shop", f"{PRELUDE}\nclass Shop:\n{indented(serving('pass'))}"
+    )
+    text = text.replace("loop: EventLoop", "loop: EventLoop = EventLoop()")
+    text = text.replace("self.loop = EventLoop({options})", "assert not self.loop.tasks")
+    assert mc("check --json", write("s.py", text.format(calls=2))).json["no_violation_found"]

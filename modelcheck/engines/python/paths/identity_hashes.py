@@ -31,6 +31,7 @@ class IdentityHashes:
 
     def __init__(self) -> None:
         self._methods: list[tuple[type, Callable[[object], int]]] = []
+        self._kept_alive: list[object] = []
         self._is_active = False
 
     @contextmanager
@@ -68,9 +69,12 @@ class IdentityHashes:
         address = object.__hash__
         changed = {*map(address, plain)}
         heirs = {address(cls) for cls in classes if changed & {*map(address, cls.__mro__)}}
-        older = {address(each): each for each in objects if address(type(each)) in heirs}
+        older = [each for each in objects if address(type(each)) in heirs]
+        self._kept_alive += older
+        # The methods hold no object, or the search for sentinels would find that code reaches it.
+        addresses = frozenset(map(address, older))
         for cls in plain:
-            method = _constant_hash(cls, older)
+            method = _constant_hash(cls, addresses)
             with suppress(TypeError):  # It is written in C.
                 type.__setattr__(cls, "__hash__", method)
                 self._methods.append((cls, method))
@@ -84,7 +88,7 @@ def _is_plain(cls: type) -> bool:
     return all("__hash__" not in vars(base) for base in cls.__mro__[:-1])
 
 
-def _constant_hash(cls: PyObject, older: dict[int, object]) -> Callable[[object], int]:
+def _constant_hash(cls: PyObject, older: frozenset[int]) -> Callable[[object], int]:
     def constant_hash(obj: PyObject) -> int:
         inherited = super(cls, obj).__hash__()  # A mixin may stand before `str`.
         return 0 if inherited == object.__hash__(obj) and inherited not in older else inherited
