@@ -127,6 +127,10 @@ def _refused(
     return refuse
 
 
+def _remove_nothing(*_arguments: object) -> bool:
+    return False
+
+
 def _refuse_blocking_event(refused: frozenset[str], event: str, _arguments: object) -> None:
     if event in refused and isinstance(asyncio._get_running_loop(), EventLoop):  # noqa: SLF001
         message = f"`{event}` would block, or use the network; `patch` the function that calls it"
@@ -486,4 +490,4 @@ for _name in _IO_METHODS:
 for _name in ("stop", "close", "shutdown_asyncgens", "shutdown_default_executor"):
     setattr(EventLoop, _name, _refused(_name, "override it in a subclass", "end the loop"))
 for _name in ("remove_reader", "remove_writer", "remove_signal_handler"):
-    setattr(EventLoop, _name, lambda *_: False)  # There is none.
+    setattr(EventLoop, _name, _remove_nothing)

@@ -114,6 +114,10 @@ FAILURES = {
         HANDLER.format("None") + "loop = asyncio.get_running_loop()\nloop.call_soon(loop.stop)",
         "would end the loop",
     ),
+    "dict that changes in a loop": (
+        "self.all = {0: 0}\nfor key in self.all:\n    self.all[1] = 1\n    await asyncio.sleep(0)",
+        "changed size during iteration",
+    ),
     "stray caller": (f"{SHARED}future.cancel()\nawait future", "nobody has cancelled it"),
     "stray task": (STRAY, "`wait_on` ends with CancelledError"),
     "stray stored task": (f"{STRAY}self.task = task", "`wait_on` ends with CancelledError"),

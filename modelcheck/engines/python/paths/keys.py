@@ -99,7 +99,10 @@ def _nothing(_: PyObject) -> Sequence[PyObject]:
 
 
 def _reduced(obj: PyObject) -> Sequence[PyObject]:
-    return obj.__reduce__()[1:]
+    try:
+        return obj.__reduce__()[1:]
+    except RuntimeError as error:  # Its dict or set has changed, so it will raise this too.
+        return error.args
 
 
 def _attributes(*names: str) -> _Reader:
