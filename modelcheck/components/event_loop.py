@@ -11,16 +11,22 @@ import asyncio
 import gc
 import math
 import sys
+import weakref
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Collection, Coroutine, Generator
 from contextlib import contextmanager
 from contextvars import Context
-from functools import cache, partial
 from itertools import count
 from types import BuiltinMethodType
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
 from modelcheck.lang import Disabled
+from modelcheck.lang.event_loops import (
+    BlockingCall,
+    install_audit_hook,
+    is_called_by_spec,
+    next_task_name,
+)
 from modelcheck.lang.intrinsics import handle_observer
 
 if TYPE_CHECKING:
@@ -31,16 +37,7 @@ else:
 
 _T = TypeVar("_T")
 
-_BLOCKING_EVENTS = frozenset(
-    {"socket.connect", "socket.sendto", "socket.sendmsg", "socket.getaddrinfo"}
-    | {"socket.getnameinfo", "socket.gethostbyname", "socket.gethostbyaddr", "time.sleep"}
-)
-"""The audit events (PEP 578) of calls that bypass the loop.  `time.sleep` has one from 3.13."""
 _NEVER_RETRIEVED = "Future exception was never retrieved"
-
-
-class BlockingCall(BaseException):
-    """A step has called a method that needs I/O.  A library's `except Exception` lets it pass."""
 
 
 class _Future(asyncio.Future[_T]):
@@ -52,6 +49,11 @@ class _Future(asyncio.Future[_T]):
         if not (self.done() or loop._is_stepping or loop._cancelling_tasks):  # noqa: SLF001
             loop._expects_cancellations = True  # noqa: SLF001
         return super().cancel(msg)
+
+    def set_exception(self, exception: type | BaseException) -> None:
+        super().set_exception(exception)
+        loop: Any = self.get_loop()
+        loop._failures.append(weakref.ref(self))  # noqa: SLF001
 
 
 class _Task(asyncio.Task[_T]):
@@ -106,6 +108,12 @@ def _unretrieved(future: Any) -> BaseException | None:  # noqa: ANN401  # it has
     return future._exception if future._log_traceback else None  # noqa: SLF001
 
 
+def _awaits_retrieval(future: object) -> bool:
+    """Return whether the program's future may still give an error, as `_unretrieved` decides."""
+    keeps_error = getattr(future, "_log_traceback", False) or getattr(future, "_is_stray", False)
+    return keeps_error and not getattr(future, "is_specs_own", False)
+
+
 def _is_signal(error: BaseException) -> bool:
     """Return whether an exception is a false `require`, a refusal or a limit of the checker."""
     is_ordinary = isinstance(error, (Exception, asyncio.CancelledError))
@@ -125,19 +133,6 @@ def _refused(
         raise BlockingCall(message)
 
     return refuse
-
-
-def _refuse_blocking_event(refused: frozenset[str], event: str, _arguments: object) -> None:
-    if event in refused and isinstance(asyncio._get_running_loop(), EventLoop):  # noqa: SLF001
-        message = f"`{event}` would block, or use the network; `patch` the function that calls it"
-        raise BlockingCall(message)
-
-
-@cache
-def _install_audit_hook() -> None:
-    """Add the hook once.  It cannot be removed, so a process that runs no loop goes without it."""
-    # The hook keeps its events, since it outlives this module's globals when Python exits.
-    sys.addaudithook(partial(_refuse_blocking_event, _BLOCKING_EVENTS))
 
 
 class EventLoop(_Loop):
@@ -169,8 +164,9 @@ class EventLoop(_Loop):
     """
 
     slow_callback_duration = 0.1
-    _IGNORED_BY_KEYS = ("_task_count", "_turns")
-    """The attributes that do not tell states apart.  A count would make every search infinite."""
+    _IGNORED_BY_KEYS = ("_failures",)
+    """The attributes that do not tell paths apart.  A state that is copied has them all, so no
+    attribute may count steps or tasks."""
 
     def __init__(
         self, *, now: float = 0.0, patience: float = math.inf, defers_input: bool = False
@@ -185,7 +181,7 @@ class EventLoop(_Loop):
         With `defers_input`, only actions that run the loop are enabled within an iteration. The
         others wait for a point at which asyncio delivers I/O.
 
-        The last two need a field that is annotated as an `EventLoop`.
+        The last two need the loop to be a field or an attribute, and not an item of a collection.
         """
         self.tasks: dict[int, asyncio.Task[Any]] = {}
         """The unfinished tasks, by number."""
@@ -206,9 +202,10 @@ class EventLoop(_Loop):
         """Whether an action has cancelled a future, which may end any task."""
         self._logged: list[BaseException] = []
         """What asyncio would have logged.  A report may come from `__del__`, which cannot raise."""
-        self._turns = 0
-        """How often `step` or `advance` has run."""
-        self._task_count = 0
+        self._failures: list[weakref.ref[Any]] = []
+        """The tasks and futures that may have ended with an exception."""
+        self._is_input = False
+        """Whether the action within `_around_action` has not run the loop so far."""
         self._task_factory: Any = None
         self._exception_handler: Any = None
         self._debug = False
@@ -219,7 +216,7 @@ class EventLoop(_Loop):
 
     def __enter__(self) -> Self:
         """Become the running loop."""
-        _install_audit_hook()
+        install_audit_hook()
         self._outer.append((asyncio._get_running_loop(), sys.get_asyncgen_hooks()))  # noqa: SLF001  # meant for loops
         asyncio._set_running_loop(self)  # noqa: SLF001
         sys.set_asyncgen_hooks(None, self._close_later)
@@ -237,7 +234,8 @@ class EventLoop(_Loop):
 
     def start(self, coroutine: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
         """Like `create_task`, but if the task raises, so does the `step` that runs it."""
-        task = self._new_task(coroutine)
+        # A factory's tasks would have an address for a hash, or run at once.
+        task: Any = (self._new_task if self._task_factory else self.create_task)(coroutine)
         task.is_watched = True
         return task
 
@@ -248,7 +246,7 @@ class EventLoop(_Loop):
         """
         if not self.ready:
             raise Disabled
-        self._turns += 1
+        self._is_input = False
         self._left_in_iteration = (self._left_in_iteration or len(self.ready)) - 1
         was_timer = isinstance(self.ready[0], asyncio.TimerHandle)
         self._run_first_callback()
@@ -261,6 +259,8 @@ class EventLoop(_Loop):
         )
         for number in [number for number, task in self.tasks.items() if task.done()]:
             self._check_outcome(self.tasks.pop(number))
+        if self._failures:
+            self._count_unretrieved()  # It also forgets the others.
         if self._logged:
             raise self._logged.pop(0)
 
@@ -277,6 +277,7 @@ class EventLoop(_Loop):
     def _check_outcome(self, task: Any) -> None:  # noqa: ANN401  # a factory may make any class
         """Raise what a finished task cannot keep for whoever awaits it."""
         is_watched = getattr(task, "is_watched", False)
+        self._failures.append(weakref.ref(task))
         if not task.cancelled():
             error = task._exception  # noqa: SLF001  # `exception()` would count as asking for it.
             if error is not None and (is_watched or _is_signal(error)):
@@ -309,7 +310,7 @@ class EventLoop(_Loop):
         else:
             message = f"`advance` takes a finite time that is not negative, but got {seconds}"
             raise ValueError(message)
-        self._turns += 1
+        self._is_input = False
         self._release_due_timers()
 
     def raise_unretrieved(self) -> None:
@@ -324,7 +325,7 @@ class EventLoop(_Loop):
         errors = (
             _unretrieved(future)
             for future in futures
-            if future._loop is self and not getattr(future, "is_specs_own", False)  # noqa: SLF001
+            if future._loop is self and _awaits_retrieval(future)  # noqa: SLF001
         )
         for error in [*errors]:
             if error is not None:
@@ -332,16 +333,22 @@ class EventLoop(_Loop):
         if self._logged:
             raise self._logged.pop(0)
 
+    def _count_unretrieved(self) -> int:
+        """Count the exceptions that await retrieval.  A key misses those in a cycle of garbage."""
+        self._failures = [each for each in self._failures if _awaits_retrieval(each())]
+        return len(self._failures)
+
     @contextmanager
     def _around_action(self) -> Generator[None]:
         """Apply the options to an action that is input: one that does not run the loop."""
-        turns, is_held_back = self._turns, self._holds_back_input
+        self._is_input, is_held_back = True, self._holds_back_input
         try:
             yield
         finally:
-            if is_held_back and self._turns == turns:
+            is_input, self._is_input = self._is_input, False
+            if is_held_back and is_input:
                 raise Disabled
-        if self._turns == turns:
+        if is_input:
             self._renew_patience()
 
     def _renew_patience(self) -> None:
@@ -358,6 +365,9 @@ class EventLoop(_Loop):
         self, callback: Callable[..., object], *args: object, context: Context | None = None
     ) -> asyncio.Handle:
         """Append a callback to the ready queue."""
+        if not (self._is_stepping or self._cancelling_tasks) and args:
+            # A plain future does not tell its loop of a cancellation, but wakes those who wait.
+            self._expects_cancellations |= type(args[0]) is asyncio.Future and args[0].cancelled()
         self._renew_patience()
         handle = asyncio.Handle(callback, args, self, context)
         self.ready.append(handle)
@@ -407,7 +417,7 @@ class EventLoop(_Loop):
         if is_eager and is_running and options.get("eager_start") is None:
             options["eager_start"] = True
         task = self._new_task(coro, **options)
-        if not is_running:
+        if not is_running and is_called_by_spec():
             task.is_specs_own = True
         return task
 
@@ -415,9 +425,8 @@ class EventLoop(_Loop):
         if not asyncio.iscoroutine(coroutine):
             message = f"a coroutine was expected, got {coroutine!r}"
             raise TypeError(message)
-        self._task_count += 1
-        if options.get("name") is None:  # The default has a counter that all paths share.
-            options["name"] = f"Task-{self._task_count}"
+        if options.get("name") is None:
+            options["name"] = next_task_name()
         # The constructor hashes the task, and an eager one may already create others.
         task = _Task.__new__(_Task)
         task.number = self._free_number()

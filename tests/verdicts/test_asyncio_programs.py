@@ -130,6 +130,8 @@ HARMLESS = {
     "gathered": "await asyncio.gather(crash(), return_exceptions=True)",
     "handler": HANDLER.format("None") + "self.task = asyncio.create_task(crash())",
     "cancelled task": "asyncio.create_task(asyncio.sleep(1)).cancel()",
+    "cancelled as by anyio": "self.why = f'Cancelled via cancel scope {id(self):x}'\n"
+    "asyncio.create_task(asyncio.sleep(1)).cancel(self.why)",
     "cancelled caller": f"asyncio.current_task().cancel()\n{LATER}",
     "stray, awaited later": f"{STRAY}{LATER}"
     "try:\n    await task\nexcept asyncio.CancelledError:\n    pass",
@@ -311,3 +313,145 @@ def test_a_set_whose_order_cannot_be_repeated_is_named(mc, write, monkeypatch):
     done = mc("check", write("specs/s.py", SPEC.format(options="", calls=3) + indented(TICK)))
     sys.modules.pop("shop", None)
     assert "a set of `function` objects has another order" in done.flat
+
+
+SESSIONS = """
+is_open = True
+
+async def serve(self):
+    self.Session(self)
+
+class Session:
+    def __init__(self, shop):
+        self.shop, self.me, self.task = shop, self, asyncio.create_task(self.close())
+
+    async def close(self):
+        if self.shop.is_open:
+            await asyncio.sleep(0)
+            was_open, self.shop.is_open = self.shop.is_open, False
+            if not was_open:
+                {}
+"""
+
+
+@pytest.mark.parametrize(
+    "failure",
+    [
+        "raise KeyError",
+        "self.f = self.task.get_loop().create_future(); self.f.set_exception(OSError)",
+    ],
+    ids=["task", "future"],
+)
+def test_an_exception_in_a_cycle_of_garbage_tells_its_state_from_a_clean_one(failure, check):
+    members = """
+    visits: int = 0
+
+    @action
+    def visit(self):
+        require(self.visits < 2)
+        self.visits += 1
+        self.loop.start(self.shop.serve())
+    """
+    assert violated(check(SESSIONS.format(failure), calls=0, members=members)) == ["evaluation"]
+
+
+def test_a_retrieved_exception_tells_its_state_from_one_that_still_keeps_it(check):
+    shop = "def __init__(self):\n    self.lost = asyncio.Future()\n" + serving("pass")
+    members = """
+    @action
+    def fail(self):
+        require(not self.shop.lost.done())
+        self.shop.lost.set_exception(KeyError())
+        if oneof([True, False]):
+            self.shop.lost.exception()
+    """
+    assert violated(check(shop, members=members)) == ["evaluation"]
+
+
+def test_a_task_that_the_program_starts_outside_the_loop_is_not_the_specs_own(check):
+    shop = "task = None\ndef receive(self, loop):\n    self.task = loop.create_task(crash())\n"
+    members = "@action\ndef receive(self):\n    require(self.shop.task is None)\n"
+    members += "    self.shop.receive(self.loop)"
+    assert violated(check(shop + serving("pass"), members=members)) == ["evaluation"]
+
+
+@pytest.mark.parametrize("place", ["other", "other.loop", "other[0]"])
+def test_the_loop_may_be_in_any_field_or_within_an_object(place, check, monkeypatch):
+    text = SPEC.replace("loop: EventLoop", "other: object").replace("self.loop", f"self.{place}")
+    holder = "{{}}" if "[" in place else "Shop()"
+    start = "def start(self) -> None:\n"
+    text = text.replace(start, f"{start}        self.other = {holder}\n")
+    monkeypatch.setitem(globals(), "SPEC", text)
+    done = check(serving("self.task = asyncio.create_task(crash())"), members="")
+    assert violated(done) == ["evaluation"]
+
+
+def test_start_calls_the_create_task_of_a_subclass(check, monkeypatch):
+    subclass = """
+    class Naming(EventLoop):
+        def create_task(self, coro, **options):
+            return super().create_task(coro, name="mine")
+
+    class Customers"""
+    text = SPEC.replace("class Customers", dedent(subclass)).replace("EventLoop({", "Naming({")
+    monkeypatch.setitem(globals(), "SPEC", text)
+    shop = serving("self.is_broken = asyncio.current_task().get_name() != 'mine'")
+    assert check(shop).json["no_violation_found"]
+
+
+def test_an_action_may_cancel_a_future_that_the_loop_has_not_created(check):
+    shop = WAITER.replace("get_running_loop().create_future()", "Future()")
+    cancel = "@action\ndef cancel(self):\n    require(self.loop.tasks and not self.loop.ready)\n"
+    assert check(shop, members=f"{cancel}    self.shop.answer.cancel()").json["no_violation_found"]
+
+
+def test_a_plain_mixin_does_not_make_a_dict_hashable(check):
+    shop = "class Mixin: pass\nclass Options(Mixin, dict): pass\n" + serving(
+        "from collections.abc import Hashable\n"
+        "self.is_broken = isinstance(self.Options(), Hashable)"
+    )
+    assert check(shop).json["no_violation_found"]
+
+
+def test_a_second_spec_adds_no_audit_hook(check, monkeypatch):
+    check(serving("pass"))
+    hooks = []
+    monkeypatch.setattr(sys, "addaudithook", hooks.append)
+    check(serving(LATER))
+    assert not hooks
+
+
+SETTLING = """\
+from modelcheck import *
+from modelcheck.components import EventLoop
+from shop import Shop
+
+class Customers(Spec):
+    loop: EventLoop
+    shop: Shop
+
+    @init
+    def start(self) -> None:
+        self.loop, self.shop = EventLoop(), Shop()
+
+    @action
+    def call(self) -> None:
+        self.loop.start(self.shop.serve())
+        self.loop.settle()
+
+    @invariant
+    def correct(self) -> bool:
+        return True
+"""
+
+
+def test_a_spec_whose_steps_leave_the_loop_empty_holds(check, monkeypatch):
+    monkeypatch.setitem(globals(), "SPEC", SETTLING)
+    shop = serving("await asyncio.gather(crash(), return_exceptions=True)")
+    assert check(shop, members="", flags="--max-depth 5").code == 0
+
+
+def test_it_does_not_hold_if_a_task_fails_in_a_cycle_of_garbage(check, monkeypatch):
+    monkeypatch.setitem(globals(), "SPEC", SETTLING)
+    shop = serving("task = asyncio.create_task(crash())\ntask.cycle = task")
+    assert check(shop, members="", flags="--max-depth 5").code != 0

@@ -3,12 +3,14 @@
 import json
 import sys
 from textwrap import indent
+from types import SimpleNamespace
 
 import pytest
 from support.fixtures import ABANDONS_TASKS
 
 from modelcheck import check
 from modelcheck.compiler.python_tier import thread_guard
+from modelcheck.compiler.python_tier.frame_inspection import SourceIndex
 
 pytestmark = [
     pytest.mark.thorough_except("test_a_lock_is_reported_with_its_line"),
@@ -243,3 +245,10 @@ def test_an_import_may_start_a_thread(mc, shop, write, by_paths):
     done = mc("check", shop("import ticker", top=start, by_paths=by_paths, folder="site-packages"))
     sys.modules.pop("ticker", None)
     assert done.code == CLEAN[by_paths], done.text
+
+
+def test_a_poll_at_the_first_instruction_of_a_function_finds_no_wait():
+    frame = SimpleNamespace(
+        f_code=(lambda: None).__code__, f_lasti=0, f_lineno=1, f_back=None, f_globals={}
+    )
+    assert thread_guard._blocked_call(frame, SourceIndex()) is None  # noqa: SLF001

@@ -243,8 +243,8 @@ def _blocked_call(frame: FrameType, index: SourceIndex) -> str | None:
     if name is not None:
         return name
     # No `__enter__` in C blocks but that of a lock.  From 3.14, an ordinary instruction calls it.
-    done = [step for step in dis.get_instructions(frame.f_code) if step.offset <= frame.f_lasti]
-    if done[-1].opname == "BEFORE_WITH" or done[-2].opname == "LOAD_SPECIAL":
+    done = [op.opname for op in dis.get_instructions(frame.f_code) if op.offset <= frame.f_lasti]
+    if done[-1:] == ["BEFORE_WITH"] or done[-2:-1] == ["LOAD_SPECIAL"]:
         return _BLOCKING_METHODS["__enter__"]
     if (call := index.running_call(frame)) is None:
         return None

@@ -11,7 +11,7 @@ from pathlib import PurePath
 from types import FrameType, TracebackType
 from typing import Final
 
-from modelcheck.lang.order import is_standard_namespace
+from modelcheck.loader.module_origin import Place, find_place
 from modelcheck.semantics.trace import CallStack, StackFrame
 from modelcheck.source.span import runs_generated_code
 
@@ -44,12 +44,13 @@ def call_stack(error: BaseException) -> CallStack:
 
 def is_user_code(frame: FrameType) -> bool:
     """Return whether a frame has a file, which is neither modelcheck's nor a standard module."""
-    is_library = _is_checker_code(frame) or is_standard_namespace(frame.f_globals)
+    is_library = frame_place(frame) in {Place.CHECKER, Place.STANDARD}
     return not is_library and not frame.f_code.co_filename.startswith("<")
 
 
-def _is_checker_code(frame: FrameType) -> bool:
-    return str(frame.f_globals.get("__name__")).partition(".")[0] == "modelcheck"
+def frame_place(frame: FrameType) -> Place:
+    """Return where the module of a frame lies."""
+    return find_place(frame.f_code.co_filename, str(frame.f_globals.get("__name__")))
 
 
 def _traceback_entries(error: BaseException) -> Iterator[TracebackType]:
@@ -61,7 +62,7 @@ def _traceback_entries(error: BaseException) -> Iterator[TracebackType]:
         entry, is_own = error.__traceback__, False
         while entry is not None:
             yield entry
-            entry, is_own = entry.tb_next, _is_checker_code(entry.tb_frame)
+            entry, is_own = entry.tb_next, frame_place(entry.tb_frame) is Place.CHECKER
         if isinstance(error, BaseExceptionGroup):
             error = error.exceptions[0]
         elif is_own and error.__cause__ is not None:

@@ -36,6 +36,7 @@ from modelcheck.engines.python.paths.keys import read_slot, slots_of
 from modelcheck.engines.python.value_conversion import format_exception, to_value
 from modelcheck.ir import values as val
 from modelcheck.ir.values import Value, format_value
+from modelcheck.lang.event_loops import is_loop_class
 from modelcheck.lang.order import class_of, is_a, is_standard_namespace
 from modelcheck.lang.sorts import Sort
 from modelcheck.runtime.structure import PyObject
@@ -93,6 +94,10 @@ class Display:
     def objects(self) -> list[PyObject]:
         """Return the objects that are shown, some of them more than once."""
         return [obj for _, obj in self._kept_alive]
+
+    def loops(self) -> list[PyObject]:
+        """Return the `EventLoop`s that are shown."""
+        return [*{id(obj): obj for obj in self.objects() if is_loop_class(type(obj))}.values()]
 
     def place(self, obj: PyObject) -> str | None:
         """Return the place of an object without `self.`, if it is shown and is not `None`."""
@@ -249,11 +254,6 @@ def _parts(obj: PyObject) -> dict[str, PyObject]:
         for name, part in attributes.items()
         if part is not MISSING and not name.startswith(hidden)
     }
-
-
-def is_loop_class(cls: object) -> bool:
-    """Return whether a class is an `EventLoop`.  Each spec has its own copy of that class."""
-    return hasattr(cls, "raise_unretrieved")
 
 
 def _bookkeeping(obj: PyObject) -> frozenset[str]:

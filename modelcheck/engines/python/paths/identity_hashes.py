@@ -14,8 +14,9 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, suppress
+from itertools import takewhile
 from typing import Final
 
 from modelcheck.engines.python.tier.watching.late_imports import ImportHook
@@ -63,9 +64,10 @@ class IdentityHashes:
         gc.unfreeze()  # A forked process has hidden its parent's objects from the collector.
         objects = gc.get_objects()
         classes = [each for each in objects if issubclass(type(each), type)]
-        plain = [*filter(_is_plain, classes)]
         # A metaclass may define `__eq__`, and `id` is slow, since it calls the audit hooks.
         address = object.__hash__
+        mixins = {address(base) for cls in classes for base in _mixins_before_no_hash(cls)}
+        plain = [cls for cls in classes if _is_plain(cls) and address(cls) not in mixins]
         changed = {*map(address, plain)}
         heirs = {address(cls) for cls in classes if changed & {*map(address, cls.__mro__)}}
         older = {address(each): each for each in objects if address(type(each)) in heirs}
@@ -82,6 +84,12 @@ def _is_plain(cls: type) -> bool:
     if package in _UNCHANGED_PACKAGES or issubclass(cls, (type, Sort)):
         return False
     return all("__hash__" not in vars(base) for base in cls.__mro__[:-1])
+
+
+def _mixins_before_no_hash(cls: type) -> Iterable[type]:
+    """Return the bases in which a new method would make an unhashable class look hashable."""
+    bases = cls.__mro__ if type.__getattribute__(cls, "__hash__") is None else ()
+    return takewhile(lambda base: "__hash__" not in vars(base), bases)
 
 
 def _constant_hash(cls: PyObject, older: dict[int, object]) -> Callable[[object], int]:

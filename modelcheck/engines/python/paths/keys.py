@@ -49,6 +49,8 @@ _SCALARS: Final = frozenset({type(None), bool, int, str, bytes, float, complex})
 _WORD_BYTES: Final = struct.calcsize("P")
 _MARSHAL_VERSION: Final = 2
 """Later versions record which equal values are one object."""
+_ADDRESS: Final = re.compile(rb"Cancelled via cancel scope [0-9a-f]+")
+"""anyio puts an address in the message of each cancellation."""
 _MAX_SET_NESTING: Final = 2
 """Sets that lie deeper within the members of sets are left unsorted, which only costs merges."""
 
@@ -73,9 +75,10 @@ def _frame(owner: PyObject, frame: types.FrameType | None) -> Sequence[PyObject]
 
 def _future(future: PyObject) -> Sequence[PyObject]:
     flags = future._state, future._exception is None, future._asyncio_future_blocking  # noqa: SLF001
+    is_unretrieved = future._log_traceback and not getattr(future, "is_specs_own", False)  # noqa: SLF001
     # The collector lists a subclass's attributes either as a dict or one by one, until `vars`.
     getattr(future, "__dict__", None)
-    return *flags, *gc.get_referents(future)
+    return *flags, is_unretrieved, *gc.get_referents(future)
 
 
 def _task(task: PyObject) -> Sequence[PyObject]:
@@ -261,7 +264,8 @@ class Fingerprinter:
             return None
         except RecursionError:
             return None
-        return hashlib.blake2b(marshal.dumps(tokens, _MARSHAL_VERSION), digest_size=16).digest()
+        data = _ADDRESS.sub(b"", marshal.dumps(tokens, _MARSHAL_VERSION))
+        return hashlib.blake2b(data, digest_size=16).digest()
 
     def _tokens(self, roots: Sequence[object], numbers: dict[int, int], depth: int) -> list[object]:
         """Describe each object once, and refer to it by its entry in `numbers`, which grows."""

@@ -217,7 +217,8 @@ class PathModel(Model):
         if isinstance(outcome, StepError):
             return Transition(*move, FailedPath(outcome.message, None, path)), run.widths
         with self.description.import_scope:
-            key = self.fingerprinter.key(run.instance, run.context)
+            kept = [loop._count_unretrieved() for loop in run.loops()]  # noqa: SLF001
+            key = self.fingerprinter.key(run.instance, run.context, *kept)
         self._last = path, run
         return Transition(*move, PathState(key or path, path)), run.widths
 
@@ -410,7 +411,7 @@ class PathClaims(Claims):
     def _unretrieved(self, state: PathState) -> list[Hit]:
         """Return the hit of an exception that a task still keeps when the program ends."""
         model, run = self._model, self._model.instance_at(state)
-        for loop in run.loops():
+        for loop in run.display().loops():
             outcome = model.attempt(
                 model.description.init, partial(run.call, loop.raise_unretrieved)
             )

@@ -24,17 +24,18 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.engines.python.call_stack import frame_place, is_user_code
 from modelcheck.engines.python.paths.display import (
     Display,
     TrackedDisplay,
     all_frames,
-    is_loop_class,
     short_name,
 )
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.ir.values import format_value
 from modelcheck.lang.intrinsics import handle_observer
-from modelcheck.lang.order import class_of, is_a, is_standard_namespace
+from modelcheck.lang.order import class_of, is_a
+from modelcheck.loader.module_origin import Place
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.loop_activity import Effect, LoopActivity, Turn, Wait
 from modelcheck.semantics.trace import State, TrackedStates
@@ -75,7 +76,7 @@ class Recorder:
         activity = tracked = None
         with optional_explanation(_SUBJECT):
             display = self._run.display()
-            self._loops |= {id(obj): obj for obj in display.objects() if is_loop_class(type(obj))}
+            self._loops |= {id(loop): loop for loop in display.loops()}
             self._record_action()
             if self._loops:
                 unfinished = ((self._name(task), self._wait(task)) for task in self._tasks())
@@ -170,10 +171,12 @@ class Recorder:
         coroutine, waiter = task.get_coro(), task._fut_waiter  # noqa: SLF001
         if not getattr(coroutine, "cr_suspended", True):
             return None
-        frames = [frame for frame in all_frames(coroutine) if not _is_checker(frame)]
-        own = [frame for frame in frames if not is_standard_namespace(frame.f_globals)]
+        frames = [
+            frame for frame in all_frames(coroutine) if frame_place(frame) is not Place.CHECKER
+        ]
+        own = [*filter(is_user_code, frames)]
         called = frames[frames.index(own[-1]) + 1 :] if own else frames
-        shown = [frame for frame in own if frame is own[-1] or not _is_installed(frame)]
+        shown = [frame for frame in own if frame is own[-1] or frame_place(frame).is_users]
         lines = tuple((_path(frame), frame.f_lineno) for frame in shown)
         within = called[0].f_code.co_qualname if called else None
         if is_a(waiter, asyncio.Task):
@@ -217,15 +220,6 @@ def _call_text(coroutine: PyObject) -> str:
 def _path(frame: FrameType) -> str:
     """Return the file of a frame, relative to the current folder if it lies within."""
     return frame.f_code.co_filename.removeprefix(f"{Path.cwd()}{os.sep}")
-
-
-def _is_checker(frame: FrameType) -> bool:
-    return str(frame.f_globals.get("__name__")).startswith("modelcheck.")
-
-
-def _is_installed(frame: FrameType) -> bool:
-    folders = Path(frame.f_code.co_filename).parts
-    return "site-packages" in folders or "dist-packages" in folders
 
 
 class _Identities:

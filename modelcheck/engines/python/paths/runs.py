@@ -8,6 +8,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from contextvars import Context
 from copy import deepcopy
+from itertools import count
 from operator import attrgetter
 from typing import NamedTuple, NoReturn, TypeVar
 
@@ -16,12 +17,13 @@ from modelcheck.crosscheck import rules
 from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.model import INIT_ACTION
 from modelcheck.engines.python.choice_enumeration import OutOfBounds
-from modelcheck.engines.python.paths.display import Display, is_loop_class
+from modelcheck.engines.python.paths.display import Display
 from modelcheck.engines.python.state_proxies import component_at
 from modelcheck.engines.python.tier.choices import MAX_CHOICES, ChoiceLimit
 from modelcheck.engines.python.value_conversion import format_object
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
+from modelcheck.lang.event_loops import is_loop_class
 from modelcheck.lang.intrinsics import OutsideRunError, SetMembers, current_run
 from modelcheck.lang.order import is_a
 from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
@@ -63,6 +65,8 @@ class Blueprint:
             for name, hint in hints.items()
             if any(is_loop_class(part.cls) for part in hint.walk())
         ]
+        """The dotted names that may hold an `EventLoop`.  The first run adds any others."""
+        self.has_run = False
 
     def method(self, action: int) -> MethodDescription:
         """Return the action with this index, or `@init`."""
@@ -94,6 +98,8 @@ class Run:
         self.context.run(rules.assign_defaults, self.instance, names, sentinels)
         self.context.run(current_run.set, self)
         self._script: Sequence[int] | None = None
+        self.task_names = map("Task-{}".format, count(1))
+        """The default names that an `EventLoop` gives its tasks."""
         self.widths: list[int] = []
         """The number of options of each choice of the last step."""
         self.labels: list[Value] | None = None
@@ -126,6 +132,8 @@ class Run:
                     stack.enter_context(loop._around_action())  # noqa: SLF001
             self.call(method.function, self.owner(method), *arguments)
         self._script = None
+        if not self._blueprint.has_run:
+            self._find_loops()
         for name in self._blueprint.with_counters:
             self._drop_zero_counts(name)
 
@@ -160,9 +168,16 @@ class Run:
         return Display(self.instance, self._assigned(self._blueprint.field_names))
 
     def loops(self) -> list[PyObject]:
-        """Return the `EventLoop`s in the fields."""
+        """Return the `EventLoop`s in the fields, and in their attributes."""
         fields = self._assigned(self._blueprint.with_loops).values()
         return [obj for obj in fields if is_loop_class(type(obj))]
+
+    def _find_loops(self) -> None:
+        """Add the loops that no annotation shows, such as one within another object."""
+        blueprint, display = self._blueprint, self.display()
+        places = map(display.place, display.loops())
+        blueprint.with_loops = [*dict.fromkeys([*blueprint.with_loops, *filter(None, places)])]
+        blueprint.has_run = True
 
     def _assigned(self, names: Iterable[str]) -> dict[str, PyObject]:
         fields: dict[str, PyObject] = {}
