@@ -125,6 +125,10 @@ def _only_forgets(callback: object) -> bool:
     return isinstance(callback, BuiltinMethodType) and isinstance(callback.__self__, Collection)
 
 
+def _remove_nothing(*_arguments: object) -> bool:
+    return False
+
+
 def _refused(
     name: str, instead: str, effect: str = "block, or use the network or a thread"
 ) -> Callable[..., NoReturn]:
@@ -167,6 +171,12 @@ class EventLoop(_Loop):
     _IGNORED_BY_KEYS = ("_failures",)
     """The attributes that do not tell paths apart.  A state that is copied has them all, so no
     attribute may count steps or tasks."""
+    _OMITTED_BY_TRACES = frozenset(
+        {"_patience", "_defers_input", "_horizon", "_holds_back_input", "_is_input", "_is_stepping"}
+        | {"_cancelling_tasks", "_expects_cancellations", "_logged", "_failures"}
+        | {"_task_factory", "_exception_handler", "_debug"}
+    )
+    """Saved traces of copied states lack these attributes, and a replay compares whole states."""
 
     def __init__(
         self, *, now: float = 0.0, patience: float = math.inf, defers_input: bool = False
@@ -203,7 +213,7 @@ class EventLoop(_Loop):
         self._logged: list[BaseException] = []
         """What asyncio would have logged.  A report may come from `__del__`, which cannot raise."""
         self._failures: list[weakref.ref[Any]] = []
-        """The tasks and futures that may have ended with an exception."""
+        """The tasks and futures that have ended with an error, which nobody had asked for."""
         self._is_input = False
         """Whether the action within `_around_action` has not run the loop so far."""
         self._task_factory: Any = None
@@ -277,7 +287,6 @@ class EventLoop(_Loop):
     def _check_outcome(self, task: Any) -> None:  # noqa: ANN401  # a factory may make any class
         """Raise what a finished task cannot keep for whoever awaits it."""
         is_watched = getattr(task, "is_watched", False)
-        self._failures.append(weakref.ref(task))
         if not task.cancelled():
             error = task._exception  # noqa: SLF001  # `exception()` would count as asking for it.
             if error is not None and (is_watched or _is_signal(error)):
@@ -288,6 +297,8 @@ class EventLoop(_Loop):
             handles = cast("deque[Any]", self.ready)
             told = (each._callback for each in handles if task in (each._args or ()))  # noqa: SLF001
             task._is_stray = all(map(_only_forgets, told))  # noqa: SLF001
+        if _awaits_retrieval(task):
+            self._failures.append(weakref.ref(task))
 
     def settle(self) -> None:
         """Call `step` until no callback is ready."""
@@ -495,4 +506,4 @@ for _name in _IO_METHODS:
 for _name in ("stop", "close", "shutdown_asyncgens", "shutdown_default_executor"):
     setattr(EventLoop, _name, _refused(_name, "override it in a subclass", "end the loop"))
 for _name in ("remove_reader", "remove_writer", "remove_signal_handler"):
-    setattr(EventLoop, _name, lambda *_: False)  # There is none.
+    setattr(EventLoop, _name, _remove_nothing)

@@ -154,9 +154,13 @@ class Reader:
         is_readable, slots, has_cache = _class_layout(cls)
         if not is_readable:
             return OPAQUE
-        names = [*getattr(obj, "__dict__", ()), *(name for name in slots if hasattr(obj, name))]
+        names: list[str] = [
+            *getattr(obj, "__dict__", ()),
+            *(name for name in slots if hasattr(obj, name)),
+        ]
+        omitted = "__orig_class__", *getattr(cls, "_OMITTED_BY_TRACES", ())
         attributes = [
-            (name, self.read(getattr(obj, name))) for name in names if name != "__orig_class__"
+            (name, self.read(getattr(obj, name))) for name in names if name not in omitted
         ]
         # An engine may drop a cached value.
         return OPAQUE if has_cache else Record(cls.__name__, frozenset(attributes))

@@ -35,7 +35,7 @@ from modelcheck.loader.errors.loading import (
     ReimportFailed,
     ReplacesBuiltin,
 )
-from modelcheck.loader.module_origin import ModuleOrigin, Place, find_place, imports_checker
+from modelcheck.loader.module_origin import ModuleOrigin, imports_checker
 from modelcheck.loader.parameter_overrides import (
     format_int,
     history_overrides,
@@ -50,6 +50,7 @@ from modelcheck.loader.syntax.parsed_module import (
     reads_user_modules,
 )
 from modelcheck.loader.user_modules import component_path, is_component_module, is_in_folder
+from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen

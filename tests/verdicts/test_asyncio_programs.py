@@ -454,4 +454,15 @@ def test_a_spec_whose_steps_leave_the_loop_empty_holds(check, monkeypatch):
 def test_it_does_not_hold_if_a_task_fails_in_a_cycle_of_garbage(check, monkeypatch):
     monkeypatch.setitem(globals(), "SPEC", SETTLING)
     shop = serving("task = asyncio.create_task(crash())\ntask.cycle = task")
-    assert check(shop, members="", flags="--max-depth 5").code != 0
+    done = check(shop, members="", flags="--max-depth 5")
+    assert (done.json["verdict"], done.json.get("no_violation_found", False)) == (
+        "inconclusive",
+        False,
+    )
+
+
+def test_a_copied_loop_has_the_attributes_that_saved_traces_have(check, monkeypatch):
+    monkeypatch.setitem(globals(), "SPEC", SETTLING.replace("return True", "return False"))
+    (claim, *_) = check(serving("pass"), members="").json["properties"]
+    shown = {*claim["trace"][0]["state"]["loop"]} - {"is"}
+    assert shown == {"_left_in_iteration", "_outer", "now", "ready", "tasks", "timers"}

@@ -23,9 +23,9 @@ from typing import Final
 from modelcheck.compiler.python_tier.effects import last_name
 from modelcheck.lang.order import STANDARD_PACKAGES, is_standard_namespace
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.module_origin import Place
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import walk
+from modelcheck.runtime.module_places import Place
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 _MAX_BYTES: Final = 500_000

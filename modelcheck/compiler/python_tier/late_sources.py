@@ -18,9 +18,9 @@ from pathlib import Path
 
 from modelcheck.compiler.python_tier.effects import last_name
 from modelcheck.loader.execution import UserModule
-from modelcheck.loader.module_origin import Place
 from modelcheck.loader.syntax.parser import read_source
 from modelcheck.loader.syntax.traversal import of_type, walk
+from modelcheck.runtime.module_places import Place
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 

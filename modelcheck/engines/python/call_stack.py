@@ -11,7 +11,7 @@ from pathlib import PurePath
 from types import FrameType, TracebackType
 from typing import Final
 
-from modelcheck.loader.module_origin import Place, find_place
+from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.semantics.trace import CallStack, StackFrame
 from modelcheck.source.span import runs_generated_code
 

@@ -18,7 +18,6 @@ from pathlib import Path
 from typing import Final, TypeAlias
 
 from modelcheck.lang.order import STANDARD_PACKAGES
-from modelcheck.loader.module_origin import Place, find_place
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import (
     all_names,
@@ -27,6 +26,7 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
+from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile

@@ -94,7 +94,8 @@ def _mixins_before_no_hash(cls: type) -> Iterable[type]:
 
 def _constant_hash(cls: PyObject, older: dict[int, object]) -> Callable[[object], int]:
     def constant_hash(obj: PyObject) -> int:
-        inherited = super(cls, obj).__hash__()  # A mixin may stand before `str`.
+        bases: PyObject = super(cls, obj)  # A mixin may stand before `str`.
+        inherited: int = bases.__hash__()
         return 0 if inherited == object.__hash__(obj) and inherited not in older else inherited
 
     return constant_hash

@@ -35,7 +35,7 @@ from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.ir.values import format_value
 from modelcheck.lang.intrinsics import handle_observer
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.loader.module_origin import Place
+from modelcheck.runtime.module_places import Place
 from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.loop_activity import Effect, LoopActivity, Turn, Wait
 from modelcheck.semantics.trace import State, TrackedStates

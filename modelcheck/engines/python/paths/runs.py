@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import ExitStack
 from contextvars import Context
 from copy import deepcopy
+from functools import partial
 from itertools import count
 from operator import attrgetter
 from typing import NamedTuple, NoReturn, TypeVar
@@ -126,11 +126,11 @@ class Run:
         Raises: `Disabled`; `OutOfBounds`; what the method raises.
         """
         method, arguments = self.begin(move)
-        with ExitStack() as stack:
-            for loop in self.loops():
-                if loop._defers_input or loop._patience < math.inf:  # noqa: SLF001
-                    stack.enter_context(loop._around_action())  # noqa: SLF001
-            self.call(method.function, self.owner(method), *arguments)
+        take = partial(self.call, method.function, self.owner(method), *arguments)
+        for loop in self.loops():
+            if loop._defers_input or loop._patience < math.inf:  # noqa: SLF001
+                take = loop._around_action()(take)  # noqa: SLF001
+        take()
         self._script = None
         if not self._blueprint.has_run:
             self._find_loops()

@@ -705,8 +705,8 @@ def compound_value(shape: structure.Shape, values: tuple[Value, ...]) -> Value:
         members = format_value(values[0]).removeprefix("(").removesuffix(")").removesuffix(",")
         return Atom("list", f"[{members}] in any order", 0)
     attributes = dict(zip(shape.names, values[count:], strict=True))
-    if shape.is_mapping:
-        attributes.pop("default_factory", None)
+    for name in ["default_factory"] if shape.is_mapping else getattr(cls, "_OMITTED_BY_TRACES", ()):
+        attributes.pop(name, None)
     if shape.is_set or shape.is_mapping or shape.base in _SEQUENCES or cls is tuple:
         contents = _collection_value(shape, values[:count])
         if not attributes:
