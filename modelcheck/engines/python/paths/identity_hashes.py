@@ -14,8 +14,9 @@ from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, suppress
+from itertools import takewhile
 from typing import Final
 
 from modelcheck.engines.python.tier.watching.late_imports import ImportHook
@@ -64,9 +65,10 @@ class IdentityHashes:
         gc.unfreeze()  # A forked process has hidden its parent's objects from the collector.
         objects = gc.get_objects()
         classes = [each for each in objects if issubclass(type(each), type)]
-        plain = [*filter(_is_plain, classes)]
         # A metaclass may define `__eq__`, and `id` is slow, since it calls the audit hooks.
         address = object.__hash__
+        mixins = {address(base) for cls in classes for base in _mixins_before_no_hash(cls)}
+        plain = [cls for cls in classes if _is_plain(cls) and address(cls) not in mixins]
         changed = {*map(address, plain)}
         heirs = {address(cls) for cls in classes if changed & {*map(address, cls.__mro__)}}
         older = [each for each in objects if address(type(each)) in heirs]
@@ -88,9 +90,16 @@ def _is_plain(cls: type) -> bool:
     return all("__hash__" not in vars(base) for base in cls.__mro__[:-1])
 
 
+def _mixins_before_no_hash(cls: type) -> Iterable[type]:
+    """Return the bases in which a new method would make an unhashable class look hashable."""
+    bases = cls.__mro__ if type.__getattribute__(cls, "__hash__") is None else ()
+    return takewhile(lambda base: "__hash__" not in vars(base), bases)
+
+
 def _constant_hash(cls: PyObject, older: frozenset[int]) -> Callable[[object], int]:
     def constant_hash(obj: PyObject) -> int:
-        inherited = super(cls, obj).__hash__()  # A mixin may stand before `str`.
+        bases: PyObject = super(cls, obj)  # A mixin may stand before `str`.
+        inherited: int = bases.__hash__()
         return 0 if inherited == object.__hash__(obj) and inherited not in older else inherited
 
     return constant_hash
