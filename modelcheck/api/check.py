@@ -33,6 +33,7 @@ def check(
     profile: bool = False,
     engine: Engine = "auto",
     symmetry: bool = True,
+    drop_dead_messages: bool = False,
     workers: int | None = None,
     max_states: int | None = None,
     max_depth: int | None = None,
@@ -89,6 +90,7 @@ def check(
         all_advice=all_advice,
         profile=profile,
         symmetry=symmetry,
+        drop_dead_messages=drop_dead_messages,
         restart=restart,
     )
     errors.validate_argument("hunt", hunt, hunt is None or type(hunt) is bool, "a bool or None")
@@ -132,8 +134,9 @@ def check(
         flags=options.SearchFlags(keep_going=keep_going, needs_fairness=needs_fairness),
         engine_options=options.EngineOptions(
             options.Engine(engine),
-            symmetry,
-            workers,
+            uses_symmetry=symmetry,
+            drops_dead_messages=drop_dead_messages,
+            workers=workers,
             store=None if store is None else Path(store),
             cluster=cluster,
             cross_check=options.ALL_TRANSITIONS if steps == "all" else steps,

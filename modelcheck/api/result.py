@@ -193,7 +193,10 @@ class Cover:
     name: str
     binding: Map[str, Value]
     run: Run | None
-    """A trace that reaches the cover, or `None`. It is a shortest one, except in a hunt."""
+    """A trace that reaches the cover, or `None`.
+
+    It is a shortest one, except in a hunt, or if dead messages were dropped.
+    """
     hits: int | None = None
     """How often a hunt reached the cover."""
 
@@ -225,6 +228,15 @@ class Slowdown:
     path: str | None
     line: int | None
     steps: int
+
+
+@dataclass(frozen=True)
+class DeadMessages:
+    """How a search dropped dead messages, as in `dead_messages` of the JSON report."""
+
+    networks: tuple[str, ...]
+    rounds: int
+    symmetry_lost: bool
 
 
 @dataclass(frozen=True)
@@ -293,6 +305,13 @@ class CheckResult:
     """
     atomic_calls: tuple[str, ...] = ()
     """The message in `untested`, if any, that code which is written for threads ran on one."""
+    dead_messages: DeadMessages | None = None
+    """`None` unless the search dropped dead messages.
+
+    If it did, `figures` are reduced, and a trace may not be a shortest one. The attributes
+    `networks`, `rounds` and `symmetry_lost` are those of the JSON report. If
+    `drop_dead_messages=True` had no effect, `note` says why.
+    """
 
     def __bool__(self) -> bool:
         """Return whether the spec and all checked variants passed."""

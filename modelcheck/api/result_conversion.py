@@ -67,9 +67,16 @@ def to_check_result(outcome: Outcome, variants: Iterable[Outcome] = ()) -> publi
         slow_path_share=notes.slow_path_steps(result) / max(1, figures.generated),
         mistyped=untested_lines(MistypedComparison),
         atomic_calls=untested_lines(AtomicCalls),
+        dead_messages=_convert_dead_messages(result.dead_messages),
         no_violation_found=result.is_clean_search_by_paths
         or not (outcome.exit_code or result.violations),
     )
+
+
+def _convert_dead_messages(dropped: verdicts.DeadMessages | None) -> public.DeadMessages | None:
+    if dropped is None:
+        return None
+    return public.DeadMessages(dropped.networks, dropped.rounds, dropped.has_lost_symmetry)
 
 
 def _convert_slowdown(slowdown: Slowdown) -> public.Slowdown:

@@ -51,7 +51,7 @@ OPTION_GROUPS: Final = {
     "Log guarantees": "--promises --complete --strict --allow --split",
     "Model and claims": "-p --model --variant --property --within --regardless",
     "Proof": "--for-all --k --find --liveness --certificate --recheck",
-    "Search": "--keep-going --hunt --seed --watch",
+    "Search": "--keep-going --drop-dead-messages --hunt --seed --watch",
     "Limits": "--max-states --max-depth --memory --restart --time",
     "Engine": "--engine --symmetry --workers --cross-check --store --cluster",
     "Analysis": "--needs-fairness --all-advice --profile --graph",
@@ -204,6 +204,13 @@ seed_option: Final = click.option(
 )
 hunt_option: Final = click.option(
     "--hunt", is_flag=True, help="Find the trace as `mc check --hunt` does."
+)
+drop_option: Final = partial(
+    click.option,
+    "--drop-dead-messages",
+    "drops_dead_messages",
+    is_flag=True,
+    help="Find the trace as `mc check --drop-dead-messages` does.",
 )
 trace_name_option: Final = click.option(
     "--property", "name", metavar="NAME", help="Use the trace of this claim or cover."

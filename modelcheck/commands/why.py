@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Final
 
 from modelcheck.commands.replay import command
+from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import RejectedStep, replay_transitions
 from modelcheck.ir.claims import ClaimKind
@@ -47,6 +48,7 @@ def load_counterexample(
     name: str | None,
     limits: Limits,
     hunt_seed: int | None = None,
+    engine: EngineOptions = DEFAULT_ENGINE_OPTIONS,
 ) -> command.LoadedTrace:
     """Load the trace in the report `source`, against `spec` or the class that it records.
 
@@ -54,7 +56,7 @@ def load_counterexample(
     Raises: `SpecError` and `ConfigError`, as `load_saved_trace` and `find_trace` do.
     """
     if "::" in source or source.endswith((".py", ".tla")) or Path(source).is_dir():
-        return command.find_trace(source, parameters, name, limits=limits, hunt_seed=hunt_seed)
+        return command.find_trace(source, parameters, name, engine, limits, hunt_seed=hunt_seed)
     path = Path(source)
     loaded = command.load_saved_trace(
         spec or command.saved_report_target(path, name), parameters, path, name

@@ -327,6 +327,7 @@ def _job_cache_key(job: Job, *, as_declared: bool) -> str | None:
         return None
     parts = [job.spec, job.model, repr(job.parameters), str(job.expected.orbits is None)]
     parts += map(str, (job.hunt_seed, job.expected.is_partial, job.counts_states))
+    parts.append(str(job.drops_dead_messages))
     parts.append(str(job.counts_states or job.needs_released_budgets))
     if as_declared:
         expected = job.expected

@@ -18,6 +18,7 @@ from modelcheck.manifests.manifest import (
     TraceLength,
     ViolationLengths,
 )
+from modelcheck.manifests.parser import DROP_DEAD_MESSAGES
 from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
 from modelcheck.report.results.outcome import Outcome
@@ -220,6 +221,9 @@ def _incomplete_diagnostic(
         hint = f"to accept the constraint as a bound, add `within = [{names}]`"
     elif reason is Reason.CROSS_CHECK:
         hint = f"to see where the checker and CPython differ, run `{actual.command}`"
+    elif reason is Reason.DROPPED:
+        claims = (x.name for x in actual.result.properties if x.verdict == Inconclusive(reason))
+        hint = f"{quote_names(claims)} could see a dropped message; remove `{DROP_DEAD_MESSAGES}`"
     why = f"reason {reason.value}"
     if reason is Reason.MERGED and actual.result.path_gaps:
         why += f"; no violation was found, but {actual.result.path_gaps[0]}"
@@ -251,7 +255,8 @@ def _count_mismatches(expected: Expectation, actual: ActualResult) -> Iterator[D
         ]
     if expected.orbits is not None:  # An earlier release may not have compiled the spec.
         orbits = actual.orbits and actual.orbits.statistics.distinct
-        pairs.append(("orbits", str(expected.orbits), str(orbits or "none (no sort is symmetric)")))
+        why = "dead messages are dropped" if actual.result.dead_messages else "no sort is symmetric"
+        pairs.append(("orbits", str(expected.orbits), str(orbits or f"none ({why})")))
     for key, declared, value in pairs:
         if declared != value:
             span, command = expected.key_span(key), actual.result_command

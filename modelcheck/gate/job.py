@@ -37,6 +37,7 @@ class Job:
     source_hash: str | None = None
     is_slow: bool = False
     resources: Resources = NO_RESOURCES
+    drops_dead_messages: bool = False
     cross_check: int | None = None
     hunt_seed: int | None = None
     """Set if the job is a hunt, whose `model` is `HUNT_MODEL`."""
@@ -77,7 +78,8 @@ class Job:
             hunt = f"--hunt --seed {self.hunt_seed} --keep-going"
             return f"mc check {shell_quote(self.spec)}{''.join(values)} {hunt}"
         model = f" --model {self.model}" if self.parameters else ""  # there may be no manifest
-        return f"mc check {shell_quote(self.spec)}{model} --keep-going"
+        drop = " --drop-dead-messages" if self.drops_dead_messages else ""
+        return f"mc check {shell_quote(self.spec)}{model}{drop} --keep-going"
 
     def command_for(self, result: Result) -> str:
         """Return the command line that reproduces `result`, even if an assumption is false."""

@@ -202,6 +202,7 @@ def model_job(
     """Return the job that checks a spec or one of its variants under `model`."""
     parameters = applicable_parameters(model.parameters, spec)
     job = Job(path, spec.name, model.name, parameters, expected, source_hash=source_hash)
+    job = replace(job, drops_dead_messages=model.drops_dead_messages)
     listed = dict(model.variants).get(spec.name)
     job = replace(job, counts_states=expected.distinct is not None or expected.is_partial)
     if not model.resources.is_sharded:
@@ -439,7 +440,9 @@ def _duplicate_warnings(jobs: _Jobs) -> Iterator[str]:
         for run in runs:
             if run.is_variant:
                 continue
-            first = models.setdefault(frozenset(run.parameters), run.model)
+            first = models.setdefault(
+                (frozenset(run.parameters), run.drops_dead_messages), run.model
+            )
             if first != run.model:
                 where = f"`{run.model}` of `{manifest_path(spec)}`"
                 yield f"the model {where} has the parameters of `{first}`, so it is redundant"

@@ -48,7 +48,7 @@ from modelcheck.report.notes import (
     python_tier_note,
     result_notes,
 )
-from modelcheck.report.phrases import claim_docstring, first_paragraph
+from modelcheck.report.phrases import claim_docstring, first_paragraph, reduction_text
 from modelcheck.report.results.gate import GateRow
 from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.runner.spec_loading import PreparedSpec, skipped_base_notes
@@ -193,6 +193,7 @@ class _Judge:
         """
         has_claim_digest = self._job.claim_digest is not None
         is_edited = bool(self._job.diagnostics)  # They include a mismatch of that digest.
+        is_edited |= self._job.drops_dead_messages  # The tier's counts predate that key.
         # Without a digest, only a spec that an older release is known not to compile is excused.
         return (has_claim_digest or self._spec.loaded.is_newly_compiled) and not is_edited
 
@@ -206,7 +207,7 @@ class _Judge:
             return _Comparable(expected)
         # In these cases no machine would have searched with symmetry, so nothing is missing.
         has_ended_early = actual.was_given_up or actual.result.cutoff is Reason.INTERRUPTED
-        if has_ended_early or not needs_orbits(job, actual.module):
+        if has_ended_early or actual.result.dead_messages or not needs_orbits(job, actual.module):
             return _Comparable(expected)
         # A machine with the native engine must not find this row in the cache.
         return _Comparable(replace(expected, orbits=None), (_NO_ORBITS,), is_cacheable=False)
@@ -299,6 +300,7 @@ class _Judge:
             is_partial=actual.was_given_up,
             has_path_states=actual.result.has_path_states,
             has_order_sites=actual.module.has_order_sites,
+            dead_messages=actual.result.dead_messages,
         )
 
 
@@ -311,6 +313,8 @@ def _search_notes(job: Job, searches: Searches) -> Iterator[str]:
         yield from cross_check_gap_notes(job.spec, outcome.result.cross_check)
     if job.is_variant:  # It would repeat the notes of its spec.
         return
+    if (dropped := outcome.result.dead_messages) is not None:
+        yield f"the counts of `{job.spec}` in the model `{job.model}` are {reduction_text(dropped)}"
     for note in skipped_base_notes(spec.loaded.file):
         yield f"{job.path}: {note}"
     for warning in spec.warnings:

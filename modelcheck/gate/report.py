@@ -23,7 +23,7 @@ from modelcheck.report.ci.markdown import join_markdown_sections, markdown_secti
 from modelcheck.report.ci.problems import Problem, problem_from_diagnostic
 from modelcheck.report.ci.sarif import sarif_fragment, sarif_log
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
-from modelcheck.report.json_report import timed_report
+from modelcheck.report.json_report import dead_messages_json, timed_report
 from modelcheck.report.json_values import Json
 from modelcheck.report.markdown import COMMENT_LIMIT
 from modelcheck.report.no_verdict import (
@@ -109,6 +109,7 @@ def _job_json(row: GateRow) -> Json:
             {**entry, "file": entry["path"]} for entry in map(diagnostic_json, row.findings)
         ],
         "seconds": {"total": round(row.seconds, 3)},
+        **dead_messages_json(row.dead_messages),
     }
 
 

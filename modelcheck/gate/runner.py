@@ -286,7 +286,11 @@ def _search_with_and_without_symmetry(
     options = replace(options, on_violation=partial(_settle_early, job, run, settled))
     keeps_counts = job.counts_states or job.needs_released_budgets
     engine_options = EngineOptions(
-        workers=workers, liveness_memo={}, cross_check=job.cross_check, keeps_counts=keeps_counts
+        drops_dead_messages=job.drops_dead_messages,
+        workers=workers,
+        liveness_memo={},
+        cross_check=job.cross_check,
+        keeps_counts=keeps_counts,
     )
     started_at = time.perf_counter()
 
@@ -310,8 +314,10 @@ def _search_with_and_without_symmetry(
     )
     with run.searching():
         main: BudgetedSearch | None = None
-        if not has_orbits:
+        if not has_orbits or job.drops_dead_messages:
             main = search_with_budgets(job, spec.loaded, options, search)
+            # A search that drops messages has no symmetry, so a second would only repeat it.
+            has_orbits &= main.result.dead_messages is None
         elif job.counts_states:
             main = search_if_cheap(job, spec.loaded, options, search)
             restart_clock()

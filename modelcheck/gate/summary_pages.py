@@ -146,6 +146,8 @@ def _model_summary(job: Job, row: GateRow) -> markdown.ModelSummary:
     states = _NOT_COUNTED if row.figures is None else f"{row.figures.distinct:,}"
     if row.result == ResultKind.NO_VIOLATION_FOUND.value:
         states += " (not exhaustive)"
+    if row.dead_messages is not None:
+        states += " (dead messages dropped)"
     is_passing = row.result in {ResultKind.SUCCESS.value, ResultKind.NO_VIOLATION_FOUND.value}
     return markdown.ModelSummary(job.model, parameters, states, is_passing)
 

@@ -171,6 +171,7 @@ class Model:
     resources: Resources = NO_RESOURCES
     siblings: tuple[tuple[str, Expectation], ...] = ()
     """The other specs of a file that has several; `expected` is that of the first."""
+    drops_dead_messages: bool = False
 
 
 @frozen

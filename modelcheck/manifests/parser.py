@@ -42,9 +42,10 @@ _NAME_LIST_KEYS: Final = ("unreachable", "dead", "untested", "vacuous", "within"
 _COVERAGE_KEYS: Final = schema.keys_of(schema.Coverage)
 EXPECTATION_KEYS: Final = (*_FULL_MODEL_KEYS, *_COVERAGE_KEYS)
 CHECKED: Final = "checked"
+DROP_DEAD_MESSAGES: Final = "dropDeadMessages"
 _NO_VIOLATION_KEYS: Final = ("result", *schema.keys_of(schema.NoViolation))
 _EXTRA_KEYS: Final = schema.keys_of(
-    schema.Proofs, schema.Variants, schema.Siblings, schema.Resources
+    schema.Proofs, schema.Variants, schema.Siblings, schema.Resources, schema.Reduction
 )
 _SHORT_MANIFEST_KEYS: Final = (_HOLDS, *_COVERAGE_KEYS, *_EXTRA_KEYS)
 """The top-level keys of a short manifest, which describe a brief `default` model."""
@@ -227,11 +228,15 @@ def _parse_model(name: str, table: Table, path: Path) -> manifest_types.Model | 
             if expectation is not None:
                 variants.append((variant, expectation))
     resources = _parse_resources(table, path.parent)
+    drops = table.get_flag(DROP_DEAD_MESSAGES)
+    if drops and resources.is_sharded:
+        requirement, example = "false with `store` or `cluster`", f"{DROP_DEAD_MESSAGES} = false"
+        table.report_invalid_value(DROP_DEAD_MESSAGES, drops, requirement, example)
     siblings = tuple(_parse_siblings(table))
     if time is None or mode is None or expected is None:
         return None
     return manifest_types.Model(
-        name, time, mode, parameters, expected, tuple(variants), resources, siblings
+        name, time, mode, parameters, expected, tuple(variants), resources, siblings, drops
     )
 
 

@@ -257,6 +257,22 @@ class Resources(TypedDict, total=False):
     """The limit for `--memory`, such as `"4G"`."""
 
 
+class Reduction(TypedDict, total=False):
+    """A model of a quorum protocol may have far fewer states without its dead messages."""
+
+    dropDeadMessages: bool
+    """`true` to search the spec and its variants as `--drop-dead-messages` does.
+
+    The gate obeys it, and so do `mc check` and `mc debug` with `--model`, unless another option
+    excludes it. It cannot be combined with `store` or `cluster`.
+
+    The counts are then the reduced ones, and there is no `orbits`. The lengths in `violated` and
+    `covers` are those of the traces that this search finds, which need not be shortest ones. Run
+    `--write` after adding or removing the key. A claim that could see a dropped message makes the
+    gate inconclusive. A class that does not qualify is searched as usual, with a note.
+    """
+
+
 class Hunt(TypedDict, total=False):
     """A hunt checks a variant whose bug needs a model that is too large to exhaust.
 

@@ -64,7 +64,8 @@ def report_object(outcome: Outcome) -> dict[str, Json]:
         "depth": result.statistics.depth,
         "symmetry": _symmetry_json(result.symmetry),
         "properties": [
-            _property_json(claim, module) | _proof_json(claim.name, result, module)
+            _property_json(claim, module, is_reduced=result.dead_messages is not None)
+            | _proof_json(claim.name, result, module)
             for claim in (*result.properties, *outcome.skipped_lemmas)
         ],
         "covers": [_cover_json(cover, module) for cover in result.covers],
@@ -159,6 +160,19 @@ def _action_counts_json(counts: Iterable[verdicts.ActionCount], module: Module) 
     ]
 
 
+def dead_messages_json(dropped: verdicts.DeadMessages | None) -> dict[str, Json]:
+    """Return the key `dead_messages`, if the search has dropped those."""
+    if dropped is None:
+        return {}
+    return {
+        "dead_messages": {
+            "networks": [*dropped.networks],
+            "rounds": dropped.rounds,
+            "symmetry_lost": dropped.has_lost_symmetry,
+        }
+    }
+
+
 def _symmetry_json(symmetry: verdicts.Symmetry) -> Json:
     return {
         "applied": symmetry.group_order > 1,
@@ -204,6 +218,7 @@ def _optional_report_keys(result: Result, declared: ExpectedViolations | None) -
     if result.has_path_states:
         extras["path_states"] = True
         extras["no_violation_found"] = result.is_clean_search_by_paths
+    extras |= dead_messages_json(result.dead_messages)
     if result.safe_depth is not None:
         extras["safe_depth"] = result.safe_depth
     if result.method is verdicts.Method.HUNT:
@@ -218,7 +233,9 @@ def _optional_report_keys(result: Result, declared: ExpectedViolations | None) -
     return extras
 
 
-def _property_json(claim_result: verdicts.PropertyResult, module: Typed) -> dict[str, Json]:
+def _property_json(
+    claim_result: verdicts.PropertyResult, module: Typed, *, is_reduced: bool = False
+) -> dict[str, Json]:
     # The placeholders fix the order of the keys, which later updates keep.
     entry: dict[str, Json] = {
         "name": claim_result.name,
@@ -249,7 +266,7 @@ def _property_json(claim_result: verdicts.PropertyResult, module: Typed) -> dict
             if message is not None:
                 entry["message"] = message
                 entry |= _stack_json(claim_result.verdict.stack)
-            if claim_result.verdict.hunt_seed is not None:
+            if claim_result.verdict.hunt_seed is not None or is_reduced:
                 entry["shortest"] = False
             entry |= explanation_json(claim_result)
             if blocked := claim_result.verdict.blocked:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.report import phrases
-from modelcheck.report.notes import STORE_CAVEAT
+from modelcheck.report.notes import STORE_CAVEAT, option_advice
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import LabeledRows
 from modelcheck.semantics.results.verdict import Inconclusive, Method, Reason
@@ -40,7 +40,10 @@ def add_next_steps(rows: LabeledRows, outcome: Outcome) -> None:
         within = ", within the constraints" if result.excluded_states else ""
         steps = phrases.steps_text(result.safe_depth)
         rows.add_wrapped("so far", f"the safety claims hold in all traces of up to {steps}{within}")
-    advice = ["to look for deeper bugs, add `--hunt`", *_larger_model_advice(outcome)]
+    advice = [
+        f"to look for deeper bugs, {option_advice('--hunt', result)}",
+        *_larger_model_advice(outcome),
+    ]
     if result.profile is not None and not result.profile.is_full:
         advice.append("to see the states by depth, field and action, add `--profile`")
     rows.add_paragraphs("next", advice)
@@ -57,7 +60,8 @@ def _larger_model_advice(outcome: Outcome) -> Iterator[str]:
         and result.sharding is None
         and result.stopped in {Reason.TIME, Reason.INTERRUPTED}
     ):
-        yield f"to search in several sittings, or on disk, add `--store FOLDER`{STORE_CAVEAT}"
+        store = option_advice("--store FOLDER", result)
+        yield f"to search in several sittings, or on disk, {store}{STORE_CAVEAT}"
     sorts = phrases.for_all_argument(module)
     if sorts and module.invariants():
         command = f"mc prove --for-all {sorts} --find"

@@ -334,6 +334,13 @@ def sharding_rows(result: Result, *, is_compiled: bool = True) -> Iterator[tuple
 STORE_CAVEAT: Final = "; it may refuse liveness claims, or a step that is not compiled"
 
 
+def option_advice(option: str, result: Result) -> str:
+    """Tell the user to add an option that `--drop-dead-messages` excludes."""
+    if result.dead_messages is None:
+        return f"add `{option}`"
+    return f"use `{option}` instead of `--drop-dead-messages`"
+
+
 def _store_hint(result: Result) -> str | None:
     has_store = result.sharding is not None and result.sharding.store is not None
     if has_store or result.method is not Method.EXHAUSTIVE or result.engine != "native":
@@ -341,7 +348,8 @@ def _store_hint(result: Result) -> str | None:
     if result.stopped is Reason.NODE_LOST:
         return "add `--store FOLDER`, on shared storage, to survive the loss of a node"
     if result.stopped is Reason.MEMORY and result.growth is None:
-        return f"add `--store FOLDER` to start again, with the states on disk{STORE_CAVEAT}"
+        store = option_advice("--store FOLDER", result)
+        return f"{store} to start again, with the states on disk{STORE_CAVEAT}"
     return None
 
 

@@ -10,6 +10,7 @@ from modelcheck.ir.module import Module
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import MapValue, Record, Value, format_value
 from modelcheck.semantics.results.verdict import (
+    DeadMessages,
     Inconclusive,
     Method,
     ParameterRange,
@@ -21,7 +22,7 @@ from modelcheck.semantics.results.verdict import (
 )
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.semantics.trace import Binding, Trace, format_binding
-from modelcheck.source.quoting import escape_controls, shell_quote
+from modelcheck.source.quoting import escape_controls, quote_names, shell_quote
 from modelcheck.source.span import Span
 
 if TYPE_CHECKING:
@@ -182,6 +183,8 @@ def trace_length_text(outcome: Outcome, trace: Trace) -> str:
         return f"{steps}{note}"
     if outcome.result.has_path_states:  # A wrong merge may hide a shorter one.
         return f"{steps} (shortest found)"
+    if outcome.result.dead_messages is not None and not outcome.result.is_refuted:
+        return f"{steps} (may not be the shortest)"
     random = outcome.result.method is Method.SIMULATION or outcome.result.is_refuted
     return f"{steps} (random trace)" if random else f"{steps} (shortest trace)"
 
@@ -197,8 +200,21 @@ def hunted_text(outcome: Outcome, trace: Trace) -> str:
     was_cut_short = (
         outcome.result.method is not Method.HUNT and outcome.result.stopped is Reason.STOPPED
     )
-    advice = "; use --no-hunt to find that" if was_cut_short else ""
+    advice = (
+        "; use --no-hunt to find that" if was_cut_short and not outcome.result.dead_messages else ""
+    )
     return f" (from a hunt: may not be the shortest{advice})"
+
+
+def reduction_text(dropped: DeadMessages) -> str:
+    """Say that the counts are reduced, and in which fields."""
+    return f"reduced: dead messages were dropped from {quote_names(dropped.networks)}"
+
+
+def states_text(result: Result) -> str:
+    """Return the number of distinct states, and whether dropping messages has reduced it."""
+    reduced = " (dead messages dropped)" if result.dead_messages else ""
+    return count_text(result.statistics.distinct, "state") + reduced
 
 
 def inconclusive_reason_text(reason: Reason) -> str:
@@ -331,6 +347,8 @@ def model_arguments(outcome: Outcome) -> str:
 
 def command_arguments(outcome: Outcome) -> str:
     """Return the shell-quoted spec and the options that reproduce the search."""
+    if outcome.result.dead_messages is not None:
+        return f"{model_arguments(outcome)} --drop-dead-messages"
     sorts = (named.type for named in outcome.module.named)
     # With symmetry reduction, the search may find a different trace of the same length.
     if outcome.result.symmetry.group_order == 1 and any(

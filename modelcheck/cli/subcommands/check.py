@@ -44,6 +44,10 @@ Exit codes: 0 holds, 2 usage error, 10 assumption is false, 11 deadlock, 12 safe
 @options.parameter_option
 @options.variant_option()
 @click.option("--keep-going", is_flag=True, help="Continue the search after a violation.")
+@options.drop_option(
+    help="Drop each message that its receiver will always ignore, for far fewer states in quorum "
+    "protocols.  A claim that could see such a message is inconclusive."
+)
 @options.properties_option()
 @click.option(
     "--needs-fairness",

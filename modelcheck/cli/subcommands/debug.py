@@ -60,6 +60,7 @@ _SKIPPED_MODULES = (
     "--trace", type=click.Path(path_type=Path), metavar="FILE", help="Load the trace from a report."
 )
 @options.model_option
+@options.drop_option()
 @options.hunt_option
 @options.seed_option
 @click.option(

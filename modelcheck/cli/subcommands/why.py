@@ -9,6 +9,7 @@ import click
 from modelcheck.cli import options
 from modelcheck.cli.output import emit, emit_utf8, print_error, print_note, terminal_options
 from modelcheck.cli.param_types import NonEmptyStringType
+from modelcheck.engines.options import EngineOptions
 from modelcheck.host.overrun import enforced
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.semantics.results.verdict import Limits
@@ -33,6 +34,7 @@ Exit codes: 0 explained, 12 the spec no longer allows the trace, 20 limit reache
     "--spec", metavar="SPEC", type=NonEmptyStringType(), help="The spec's path, if it has moved."
 )
 @options.parameter_option
+@options.drop_option()
 @options.hunt_option
 @options.seed_option
 @options.resource_limit_options
@@ -47,6 +49,7 @@ def command(
     name: str | None,
     spec: str | None,
     parameters: RawParameters,
+    drops_dead_messages: bool,
     hunt: bool,
     seed: int,
     limits: Limits,
@@ -65,7 +68,13 @@ def command(
     from modelcheck.report.why import why_json, why_text
 
     counterexample = load_counterexample(
-        run, spec, parameters, name, replace(limits, states=None), seed if hunt else None
+        run,
+        spec,
+        parameters,
+        name,
+        replace(limits, states=None),
+        seed if hunt else None,
+        EngineOptions(drops_dead_messages=drops_dead_messages),
     )
     for note in counterexample.notes:
         print_note(note)

@@ -22,6 +22,7 @@ from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.phrases import cycle_shift_text, steps_text
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.runner import spec_loading, spec_runner
+from modelcheck.runner.dropping_option import validate_dropping, with_dropping_of_model
 from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.exit_status import compare_violations, variant_status
@@ -62,6 +63,8 @@ def check(
     """
     _validate_sharding(request.engine_options)
     _validate_graph(request)
+    has_graph = request.presentation.has_graph
+    validate_dropping(request.engine_options, is_hunt=bool(request.hunt), has_graph=has_graph)
     if request.hunt:
         _validate_hunt(request)
         request = replace(request, limits=with_hunt_time(request.limits))
@@ -264,7 +267,13 @@ def _search(
 
         result = run_hunt(spec, options, request.engine_options, request.seed, observer)
     else:
-        engine_options = replace(request.engine_options, store=store, cluster=cluster)
+        engine_options = with_dropping_of_model(
+            replace(request.engine_options, store=store, cluster=cluster),
+            context.target.path,
+            request.model,
+            is_hunt=False,
+            has_graph=request.presentation.has_graph,
+        )
         result = _search_and_restart(request, context, spec, options, engine_options)
     # The analysis uses the engine, which may be unable to follow a trace of the cross-check.
     if not request.presentation.has_diagrams or result.is_refuted or spec.has_path_states:
@@ -305,7 +314,10 @@ def _search_and_restart(
         result = _with_profile(result, stored[-1] if stored else None, is_full=shown.has_profile)
     remains = stored[-1].remains if stored else None
     stored.clear()  # This releases the states.
-    if not (request.restart and remains and result.stopped is Reason.MEMORY):
+    if (
+        not (request.restart and remains and result.stopped is Reason.MEMORY)
+        or result.dead_messages
+    ):
         return result
     from modelcheck.commands.check import restart  # seldom needed
 
@@ -313,6 +325,7 @@ def _search_and_restart(
         return result
     limits = replace(options.limits, seconds=context.remaining(request.limits).seconds)
     options = replace(options, limits=limits, remains=remains)
+    engine = replace(engine, drops_dead_messages=False)
     return restart.restart_compressed(spec, result, options, engine, context.on_progress)
 
 
@@ -340,7 +353,7 @@ def _search_exhaustively(
     if spec.has_path_states:  # Both need copies of states.
         return search_and_cross_check(spec, options, engine, observer)
     growth, limits = GrowthWatch(spec, options.limits, observer), options.limits
-    observe = _with_violation_notes(spec, growth.observe)
+    observe = _with_violation_notes(spec, engine, growth.observe)
     if request.hunt is False or limits.states is not None or limits.depth is not None:
         return growth.add_growth(search_and_cross_check(spec, options, engine, observe))
     watch = HuntWatch(spec, options, engine, request.seed, observe)
@@ -396,7 +409,9 @@ def _apply_expected_violations(outcome: Outcome, variant: SpecClass) -> Outcome:
     return replace(outcome, verdict=verdict, reason=reason, exit_code=exit_code, declared=declared)
 
 
-def _with_violation_notes(spec: PreparedSpec, observer: ProgressObserver) -> ProgressObserver:
+def _with_violation_notes(
+    spec: PreparedSpec, engine: EngineOptions, observer: ProgressObserver
+) -> ProgressObserver:
     """Return an observer that passes on each violation in a progress report as a note."""
 
     def observe(progress: Progress) -> None:
@@ -404,13 +419,15 @@ def _with_violation_notes(spec: PreparedSpec, observer: ProgressObserver) -> Pro
             observer(progress)
         for violation in progress.violations:
             if isinstance(violation.verdict, Violated):
-                note = _violation_note(spec, violation.name, violation.verdict)
+                note = _violation_note(spec, engine, violation.name, violation.verdict)
                 observer(replace(progress, note=note, violations=()))
 
     return observe
 
 
-def _violation_note(spec: PreparedSpec, name: str, violation: Violated) -> str:
+def _violation_note(
+    spec: PreparedSpec, engine: EngineOptions, name: str, violation: Violated
+) -> str:
     # slow to load
     from modelcheck.report.explanations.liveness import lasso_length_text
     from modelcheck.report.terminal import RenderOptions
@@ -424,7 +441,8 @@ def _violation_note(spec: PreparedSpec, name: str, violation: Violated) -> str:
         if loop is None
         else lasso_length_text(trace, loop, cycle_shift_text(module, trace, loop))
     )
-    shortest = "" if violation.hunt_seed is None else " for a shortest trace"
+    seeks_shortest = violation.hunt_seed is not None and not engine.drops_dead_messages
+    shortest = " for a shortest trace" if seeks_shortest else ""
     return (
         f"{module.name} violates `{name}`{f' for {binding}' if binding else ''}: {length}\n\n"
         f"{steps_or_plain(module, trace, RenderOptions(), loop)}\n\n"
@@ -453,7 +471,7 @@ def select_resources(request: CheckRequest, spec: PreparedSpec) -> Resources:
     file, _, name = spec.spec.rpartition("::")
     path, options = Path(file), request.engine_options
     model = _model_resources(request, path)
-    if options.engine is Engine.PYTHON:
+    if options.engine is Engine.PYTHON or options.drops_dead_messages:
         model = Resources(memory_bytes=model.memory_bytes)
     store = options.store or model.store
     # A store holds one search, so a command that runs several gives each a subfolder.

@@ -27,6 +27,7 @@ from modelcheck.report.errors import InvalidTraceValue, NotAReport
 from modelcheck.report.saved_traces import SavedTrace
 from modelcheck.report.text.replay import refusal_lines
 from modelcheck.runner import errors, spec_loading
+from modelcheck.runner.dropping_option import validate_dropping, with_dropping_of_model
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.histories import explain_trace
 from modelcheck.runner.request import with_hunt_time
@@ -282,7 +283,11 @@ def find_trace(
     values that are not in `parameters`.
     Raises: `SpecError`; `ConfigError` if there is no such trace (MC301, MC309) or model.
     """
+    is_hunt = hunt_seed is not None
+    validate_dropping(engine_options, is_hunt=is_hunt)
     prepared, spec_class = spec_loading.prepare_with_model(spec, parameters, model)
+    path = Path(prepared.spec.rpartition("::")[0])
+    engine_options = with_dropping_of_model(engine_options, path, model, is_hunt=is_hunt)
     lemmas = spec_loading.relevant_lemmas(spec_class)
     if name is not None:
         (name,) = resolve_claim_names(prepared, (name,), allows_stuck=True)

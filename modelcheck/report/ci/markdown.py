@@ -38,6 +38,8 @@ def markdown_section(outcome: Outcome, options: RenderOptions) -> str:
     if not outcome.exit_code:
         result = outcome.result
         counted = f"{result.statistics.distinct:,} states"
+        if result.dead_messages is not None:
+            counted += f", {phrases.reduction_text(result.dead_messages)}"
         how = counted if result.method.counts_states else result.method.value
         if scope := phrases.reachable_set_text(result.proofs):
             how += f", from {markdown.escape(scope)}"

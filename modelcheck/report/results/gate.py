@@ -10,7 +10,7 @@ from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.verdict import Reason, Statistics
+    from modelcheck.semantics.results.verdict import DeadMessages, Reason, Statistics
     from modelcheck.source.decoding import TomlValue
     from modelcheck.source.diagnostic import Diagnostic
 
@@ -47,6 +47,7 @@ class GateRow:
     """Whether the search was given up after its violations, which are all that `found` has."""
     has_path_states: bool = False
     has_order_sites: bool = False
+    dead_messages: DeadMessages | None = None
     is_variant: bool = False
     involves_slow_model: bool = False
     is_brief: bool = False

@@ -331,6 +331,8 @@ def _add_state_counts(rows: LabeledRows, outcome: Outcome) -> None:
             rows.add_wrapped("", f"liveness checked on all {result.liveness_states:,} states")
         if figures.distinct:
             seen = "exhaustive search (full states stored, no fingerprint collisions)"
+            if result.dead_messages is not None:
+                seen = "exhaustive search up to dead messages (no fingerprint collisions)"
             rows.add_wrapped("", phrases.cut_off_text(outcome) or seen)
     elif result.within:
         rows.add("states", counted)
@@ -344,6 +346,10 @@ def _add_state_counts(rows: LabeledRows, outcome: Outcome) -> None:
         rows.add_wrapped("", "not exhaustive: paths were merged by a key that may miss differences")
     elif result.stopped is not None:
         rows.add_wrapped("states", f"{counted}; {phrases.inconclusive_reason_text(result.stopped)}")
+    if (dropped := result.dead_messages) is not None:
+        rows.add_wrapped("", phrases.reduction_text(dropped))
+        if dropped.has_lost_symmetry:
+            rows.add_wrapped("", "symmetry reduction was switched off for that")
     if result.lengths:
         rows.add("runs", f"{sum(runs for _, runs in result.lengths):,}, by length:")
         rows.add_lines("", list(_length_histogram(result.lengths)))
@@ -439,6 +445,9 @@ def variant_table(
         if outcome.differs_from_declaration
     ]
     differing += [f"{spec} was rejected, see above" for spec in rejected]
+    if reduced := [outcome.module.name for outcome in outcomes if outcome.result.dead_messages]:
+        names = "" if len(reduced) == len(outcomes) else f" in {', '.join(reduced)}"
+        differing.append(f"dead messages were dropped{names}: fewer states, and maybe more steps")
     for text in differing:
         lines += wrap_words(text, options.width, "", "  ", splits_strings=False)
     return "\n".join([*lines, *_totals_lines(outcomes, options, rejected)])

@@ -30,7 +30,12 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from modelcheck.ir.claims import IMPLICIT_CLAIMS
-from modelcheck.report.phrases import count_text, inconclusive_reason_text, violation_title
+from modelcheck.report.phrases import (
+    count_text,
+    inconclusive_reason_text,
+    states_text,
+    violation_title,
+)
 from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions, Style, display_width
 from modelcheck.semantics.results.verdict import Reason, RecheckResult
@@ -147,7 +152,7 @@ def _success_result(outcome: Outcome) -> ResultLine:
     if result.method.is_proof:
         verdict, scope = "partly proved" if omitted else "proved", _proof_scope(result.unknowns)
     else:
-        verdict, scope = "holds", f"in {count_text(result.statistics.distinct, 'state')}"
+        verdict, scope = "holds", f"in {states_text(result)}"
     # If none of the user's own claims was established, "holds" or "proved" would say too much.
     if held <= IMPLICIT_CLAIMS.keys():
         if omitted:  # "passed: 0 of 1 claim" would read as if that claim had failed.

@@ -31,6 +31,7 @@ SECTIONS: Final = {
     "### Only violations": parser.is_partial,
     "### Proofs": schema.Proofs,
     "### Large models": schema.Resources,
+    "### Dead messages": schema.Reduction,
     "### Several specs": schema.Siblings,
     "### Hunted variants": schema.Hunt,
     "### The model to classify": schema.Classify,
