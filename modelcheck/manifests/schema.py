@@ -267,9 +267,12 @@ class Reduction(TypedDict, total=False):
     excludes it. It cannot be combined with `store` or `cluster`.
 
     The counts are then the reduced ones, and there is no `orbits`. The lengths in `violated` and
-    `covers` are those of the traces that this search finds, which need not be shortest ones. Run
-    `--write` after adding or removing the key. A claim that could see a dropped message makes the
-    gate inconclusive. A class that does not qualify is searched as usual, with a note.
+    `covers` are those of the traces that this search finds, which need not be shortest ones.
+    `untested` omits `"deadlock"` and the claims that read a network. Run `--write` after adding or
+    removing the key.
+
+    A claim that could see a dropped message makes the gate inconclusive. A class that does not
+    qualify is searched as usual, with a note.
     """
 
 

@@ -52,7 +52,7 @@ _REASON_TEXTS: Final = {
     Reason.NOT_HUNTED: "not tested by a hunt",
     Reason.MERGED: "no violation found, but merged paths may hide one",
     Reason.NOT_BY_PATHS: "not checked, as the states hold suspended code",
-    Reason.DROPPED: "it could see a dropped message; check it without `--drop-dead-messages`",
+    Reason.DROPPED: "could see a message that --drop-dead-messages drops",
     Reason.ASSUMPTION: "an assumption is false",
     Reason.STOPPED: "stopped at the first violation",
     Reason.EVALUATION: "raises an exception in some state (see `evaluation`)",
