@@ -33,7 +33,7 @@ class Poll(Spec):
     votes: int = 0
     post: set[Voter] = set()
 
-    @action
+    @action(fair="weak")
     def open(self):
         require(not self.is_open)
         self.is_open = True

@@ -6,6 +6,8 @@ Source: H. Attiya, A. Bar-Noy and D. Dolev, "Sharing Memory Robustly in Message-
 1995.
 
 Assumptions: links are perfect and may reorder; nobody crashes.
+
+Even a late request is answered, so only late replies are dead, and dropping them gains little.
 """
 
 from enum import Enum

@@ -319,8 +319,12 @@ class EngineView:
         if name == ALL_ENDED:  # the live instance has it even where the expansion does not
             return []
         if program.runtime is None:
-            function = next(claim.function for claim in self._module.claims if claim.name == name)
-            columns = [enumerate_objects(p.type, program.classes) for p in function.parameters]
+            if (declared := self._module.find_claim(name)) is None:
+                return (
+                    None  # A search that drops messages compiles only the claims that it decides.
+                )
+            parameters = declared.function.parameters
+            columns = [enumerate_objects(p.type, program.classes) for p in parameters]
             for position, hint in program.argument_hints.get(name, {}).items():
                 from modelcheck.bounds import is_within_bounds  # start-up time
 
