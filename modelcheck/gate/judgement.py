@@ -102,7 +102,7 @@ class _Verdict(NamedTuple):
     inconclusive_reason: Reason | None
     """What left a required check unfinished.  Giving up is no such reason."""
     is_recordable: bool
-    """Whether `--write` may put the searches in the manifest.  Stage 3 does not change this."""
+    """Whether `--write` may put the searches in the manifest."""
     is_cacheable: bool
     """False if a limit cut the vacuity checks or a proof, even if the row passes."""
     violations: Outcome | None = None
@@ -255,6 +255,7 @@ class _Judge:
         return so_far._replace(
             diagnostics=proofs.diagnostics,
             inconclusive_reason=so_far.inconclusive_reason or proofs.cutoff,
+            is_recordable=so_far.is_recordable and not proofs.stops_write,
             notes=so_far.notes + proofs.notes,
             is_cacheable=so_far.is_cacheable and proofs.cutoff is None,
         )
@@ -266,7 +267,15 @@ class _Judge:
         if not proved or self._actual.was_given_up:
             return so_far
         job = replace(self._job, expected=replace(expected, proved=proved))
-        failures = check_proofs(job, self._spec, self._limits).diagnostics
+        proofs = check_proofs(job, self._spec, self._limits)
+        failures = proofs.diagnostics
+        if proofs.stops_write:
+            return so_far._replace(
+                diagnostics=failures,
+                inconclusive_reason=proofs.cutoff,
+                is_recordable=False,
+                violations=None,
+            )
         if errors := [x for x in failures if not isinstance(x, UnmetExpectation | IncompleteCheck)]:
             return so_far._replace(diagnostics=tuple(errors), is_recordable=False)
         return so_far._replace(diagnostics=(*so_far.diagnostics, *failures))

@@ -3,7 +3,8 @@
 With `proved = ["safe"]` and `forAll = ["Node"]`, `safe` must be *1-inductive* for any number of
 nodes: true initially, and preserved by each step, given the spec's lemmas.  A claim passes only if
 the prover returns it as proved.  If a limit stops the prover, the claim is undecided.  In any other
-case it fails, even if that is only because z3 is missing.
+case it fails, even if that is only because z3 is missing.  But `--write` drops only a proof that
+the prover has rejected: without z3, or after a failed cross-check, it stops.
 
 Tests: `tests/cli/gate/test_gate.py` and `tests/verdicts/test_declared_sizes.py`.
 """
@@ -31,6 +32,8 @@ class ProofCheck(NamedTuple):
     cutoff: Reason | None = None
     """The limit that left a claim undecided, if any."""
     notes: tuple[str, ...] = ()
+    stops_write: bool = False
+    """Whether `--write` must keep the manifest, as the prover gave no answer that can be used."""
 
 
 def check_proofs(job: Job, spec: PreparedSpec, limits: Limits) -> ProofCheck:
@@ -42,9 +45,11 @@ def check_proofs(job: Job, spec: PreparedSpec, limits: Limits) -> ProofCheck:
 
         result = reprove(spec, names, limits.seconds, for_all, job.cross_check, propose_lemmas)
     except ImportError as error:
-        return _nothing_proved(job, f"z3 is not available to prove it ({error})")
+        why = f"z3 is not available to prove it ({error})"
+        return _nothing_proved(job, why, "install `z3-solver`")
     except ContradictedProofError as error:
-        return _nothing_proved(job, f"the cross-check of its proof failed: {error}")
+        why = f"the cross-check of its proof failed: {error}"
+        return _nothing_proved(job, why, f"for details, run `{_prove_command(job, *names)}`")
     except (ConfigError, SpecError) as error:
         span = job.expected.key_span("forAll")
         located = (x if x.span.line else replace(x, span=span) for x in error.diagnostics)
@@ -76,7 +81,10 @@ def _failure_text(name: str, module: Module, for_all: tuple[str, ...]) -> str:
     return f"it is not 1-inductive{every}"
 
 
-def _nothing_proved(job: Job, why: str) -> ProofCheck:
+def _nothing_proved(job: Job, why: str, hint: str) -> ProofCheck:
+    if job.is_for_writing:
+        error = IncompleteCheck(job.spec, why, hint, span=job.expected.key_span("proved"))
+        return ProofCheck((error,), Reason.UNKNOWN, stops_write=True)
     return ProofCheck(tuple(_unproved(job, name, why) for name in job.expected.proved))
 
 
@@ -92,8 +100,9 @@ def _undecided(job: Job, name: str, reason: Reason) -> IncompleteCheck:
     return IncompleteCheck(job.spec, why, hint, span=job.expected.key_span("proved", name))
 
 
-def _prove_command(job: Job, name: str) -> str:
+def _prove_command(job: Job, *names: str) -> str:
     for_all = job.expected.for_all
     model = "" if job.model == "default" else f" --model {job.model}"
     sizes = f" --for-all {','.join(for_all)}" if for_all else ""
-    return f"mc prove {shell_quote(job.spec)}{model}{sizes} --k 1 --property {name}"
+    selected = " --property ".join(names)
+    return f"mc prove {shell_quote(job.spec)}{model}{sizes} --k 1 --property {selected}"

@@ -3,12 +3,15 @@
 import re
 import tomllib
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.sample_specs import FULL_MANIFEST, SPEC, replace_once, write_room_spec
 
 from modelcheck.gate import budgeted_search
 from modelcheck.gate.losses import list_losses
+from modelcheck.proofs.prove.errors import ContradictedProofError
+from modelcheck.proofs.prove.stored import manifest_proofs
 
 pytestmark = pytest.mark.thorough_except("test_only_what_the_gate_stops_checking_is_a_loss")
 
@@ -130,6 +133,21 @@ def test_a_proof_that_has_lost_its_lemma_is_dropped_with_a_warning(mc):
     write_room_spec(Path(), EVEN[: EVEN.index("    @invariant(lemma")], None)
     assert "no longer proves `never_five`" in mc("gate . --write --yes").err
     assert mc("gate .").code == 0
+
+
+@pytest.mark.parametrize("error", [ImportError("no z3"), ContradictedProofError("steps differ")])
+@pytest.mark.parametrize("holds", ['"never_five", "even"', '"never_five", "even", "gone"'])
+def test_a_proof_that_cannot_be_checked_stops_the_write(mc, monkeypatch, error, holds):
+    proving = f'holds = [{holds}]\nproved = ["never_five"]\n'
+    write_room_spec(Path(), EVEN, proving)
+    with monkeypatch.context() as broken:
+        broken.setattr(manifest_proofs, "reprove", Mock(side_effect=error))
+        assert mc("gate .").code == 14
+        written = mc("gate . --write --yes")
+    assert (written.code, "MC325" in written.err, str(error) in written.err) == (20, True, True)
+    assert Path("room.toml").read_text("utf-8") == proving
+    assert mc("gate . --write --yes").code == 0
+    assert manifest()["proved"] == ["never_five"]
 
 
 def test_a_deleted_spec_gets_one_message(mc):
