@@ -16,6 +16,9 @@ trace stutters in the middle.  The search is sound and complete for these reason
   conditions on each lasso.  One that fails is an internal error.
 - One binding per orbit suffices.  A permutation that fixes the constants of claims and fairness
   conditions maps fair executions to fair executions.
+- One conjunct at a time suffices.  A claim whose automaton is too large to compile is split into
+  conjuncts, and a behaviour violates it exactly if it violates one.  A lasso is validated against
+  the whole claim.
 - A partial graph contains only fully expanded states.  A step that leaves it, or leaves the
   constraints, counts as enabled, so a fair lasso is fair in the whole graph too.  Only violations
   are taken from such a graph.

@@ -384,22 +384,20 @@ def _check_claim(
     """
     if isinstance(claim, Refinement):
         return _check_abstract_fairness(context, claim)
-    system, start = context.system, context.start
+    system = context.system
     shortest: Violated | None = None
     used_fairness = set[str]()
     # The constraints that one binding needed usually serve the next, which saves searches.
     constraints: list[FairnessConstraint] = []
-    for arguments in context.bindings(claim):
+    for instance in context.instances(claim):
         constraints = constraints if len(constraints) <= _MAX_ACTIVE_CONSTRAINTS else []
-        instance = temporal_claims.TemporalInstance(system, claim, arguments, start)
         lasso = _find_fair_lasso(context, instance, constraints, used_fairness)
         if lasso is not None:
-            return LivenessViolation(
-                instance, lasso, system.to_binding(claim.parameters, arguments)
-            )
+            binding = system.to_binding(claim.parameters, instance.arguments)
+            return LivenessViolation(instance, lasso, binding)
         prefix = shortest_bad_prefix(context, instance) if find_prefix else None
         if prefix is not None and (shortest is None or len(prefix) < len(shortest.trace.steps)):
-            binding = system.to_binding(claim.parameters, arguments)
+            binding = system.to_binding(claim.parameters, instance.arguments)
             shortest = Violated(trace_through(system, prefix), binding)
     return shortest or NoLasso(context.fairness.kinds_by_name(used_fairness))
 
@@ -414,8 +412,7 @@ def _shortest_lasso(
     Cost: as for a claim that holds.
     """
     system, has_cycle = context.system, False
-    for arguments in context.bindings(claim):
-        instance = temporal_claims.TemporalInstance(system, claim, arguments, context.start)
+    for instance in context.instances(claim):
         constraints: list[FairnessConstraint] = []
         lassos = [_find_fair_lasso(context, instance, constraints, set())]
         if lassos[0] is not None and lassos[0].is_stuttering:
@@ -423,7 +420,7 @@ def _shortest_lasso(
         for lasso in filter(None, lassos):
             has_cycle |= not lasso.is_stuttering
             if lasso.length < best.lasso.length:
-                binding = system.to_binding(claim.parameters, arguments)
+                binding = system.to_binding(claim.parameters, instance.arguments)
                 best = LivenessViolation(instance, lasso, binding)
     # The stems are read from the product of the latest search.
     _find_fair_lasso(context, best.instance, [], set(), needs_cycle=not best.lasso.is_stuttering)
@@ -545,9 +542,11 @@ class _ExploredBehaviours:
 
     def _witness_queries(
         self, claim: Temporal, premise: int | None
-    ) -> Iterator[temporal_claims.WitnessQuery]:
-        for arguments in self._context.bindings(claim):
-            yield temporal_claims.WitnessQuery(self._context.system, claim, premise, arguments)
+    ) -> Iterator[temporal_claims.TemporalInstance]:
+        context = self._context
+        for arguments in context.bindings(claim):
+            query = temporal_claims.WitnessQuery(context.system, claim, premise, arguments)
+            yield from context.finder.split(query)
 
 
 # --- Greedily minimise the fairness that a claim needs, or that would make it hold.

@@ -129,6 +129,10 @@ class LassoFinder(Protocol):
         """Return whether this binding must be checked; a symmetric one may stand for it."""
         ...
 
+    def split(self, instance: TemporalInstance, /) -> list[TemporalInstance]:
+        """Return what to search in place of an instance: itself, or a copy for each conjunct."""
+        ...
+
 
 class PythonLassoFinder:
     """A `LassoFinder` that evaluates propositions and fairness in CPython."""
@@ -253,6 +257,10 @@ class PythonLassoFinder:
         """Check every binding."""
         return True
 
+    def split(self, instance: TemporalInstance) -> list[TemporalInstance]:
+        """Return the instance itself: an automaton that is built on the fly has no limit."""
+        return [instance]
+
 
 class LabelledStateGraph:
     """The `FairGraph` of a state graph, a claim instance and some fairness constraints."""
@@ -314,6 +322,13 @@ class LivenessContext:
         """Yield the bindings of a claim that must be checked."""
         bindings = claim_bindings(claim.head, self.system.program)
         return filter(self.finder.is_representative_binding, bindings)
+
+    def instances(self, claim: Temporal) -> Iterator[TemporalInstance]:
+        """Yield what must be searched for a claim: each of its `bindings`, perhaps in parts."""
+        for arguments in self.bindings(claim):
+            yield from self.finder.split(
+                TemporalInstance(self.system, claim, arguments, self.start)
+            )
 
 
 class PythonStateGraph:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import copy
 
 from modelcheck.engines.python.call_stack import call_stack
 from modelcheck.engines.python.choice_enumeration import InternedState
@@ -54,6 +55,8 @@ class TemporalInstance:
 
     premise: int | None = None
     """The premise that is negated in place of the claim; see `witness_claim`."""
+    conjunct: ltl.GroundFormula | None = None
+    """The part whose violations are sought.  They are validated against the whole `formula`."""
     _ground: ltl.GroundFormula | None = None
     """Set if the propositions are interpreted, rather than run on the class."""
 
@@ -86,6 +89,12 @@ class TemporalInstance:
         binding = self._system.to_binding(claim.parameters, self.arguments)
         self._ground = ground_or_reject(claim, binding)
         self.formula = self._ground.formula
+
+    def with_conjunct(self, conjunct: ltl.GroundFormula) -> TemporalInstance:
+        """Return a copy in which a search looks only for violations of this conjunct."""
+        part = copy(self)
+        part.conjunct = conjunct
+        return part
 
     def evaluate_propositions(self, before: InternedState, after: InternedState) -> int:
         """Return a bit for each proposition that is true after a step; equal states mean none.

@@ -38,17 +38,23 @@ from modelcheck.ir.values import Value
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Prefix, stop_reason
 from modelcheck.liveness import checker
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, negate
+from modelcheck.liveness.automata.conjuncts import conjuncts
 from modelcheck.liveness.automata.graph import FairnessMasks, StateLasso, fairness_masks
 from modelcheck.liveness.automata.lasso import StemDag
 from modelcheck.liveness.early_detection import EarlyCheck, EarlyDetection, PrefixCheck
 from modelcheck.liveness.lasso_finder import LassoResult, PythonStateGraph
 from modelcheck.liveness.native import emptiness
 from modelcheck.liveness.native.compilation import LivenessCode
-from modelcheck.liveness.native.kernel_struct import BuchiTables, LivenessField, tabulate_automaton
+from modelcheck.liveness.native.kernel_struct import (
+    LETTER_BITS,
+    BuchiTables,
+    LivenessField,
+    tabulate_automaton,
+)
 from modelcheck.liveness.native.pipeline import Pipeline
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.temporal_analysis import ANY_BEHAVIOUR, witness_claim
-from modelcheck.semantics.ltl import Formula, GroundFormula
+from modelcheck.semantics.ltl import Formula, GroundAtom, GroundFormula
 from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.results.verdict import Advice, PropertyResult, Reason
 from modelcheck.source.diagnostic import InternalError
@@ -70,8 +76,8 @@ _MAX_FAIRNESS_SETS: Final = 62
 _MAX_PROPOSITIONS_AHEAD: Final = 6
 """A Büchi table is exponential in these. No claim waits for a larger one of a later claim."""
 
-_Key: TypeAlias = tuple[str, int | None, tuple[Value, ...]]
-"""The name, premise and arguments of a claim instance."""
+_Key: TypeAlias = tuple[str, int | None, tuple[Value, ...], GroundFormula | None]
+"""The name, premise, arguments and conjunct of a claim instance."""
 
 
 @frozen
@@ -301,7 +307,8 @@ class _StoredGraph:
 
 
 def _key(instance: TemporalInstance) -> _Key:
-    return instance.name, instance.premise, tuple(map(to_value, instance.arguments))
+    arguments = tuple(map(to_value, instance.arguments))
+    return instance.name, instance.premise, arguments, instance.conjunct
 
 
 def _tabulate_negation(formula: Formula, proposition_count: int) -> BuchiTables:
@@ -336,13 +343,29 @@ class NativeLassoFinder:
         self._schedule: list[_Key] = []
         self._tabulate = lru_cache(pipeline.workers)(_tabulate_negation)
         """The bindings of a claim usually share their formula."""
+        self._has_tables = cache(self._try_tabulating)
 
     def schedule(self, system: TransitionSystem, names: frozenset[str] | None) -> None:
         """List the bindings of these claims in the order of their checks, to work ahead on them."""
         for claim in self._module.liveness_claims(names):
             bindings = claim_bindings(claim.head, system.program)
             for arguments in filter(self.is_representative_binding, bindings):
-                self._schedule.append((claim.name, None, tuple(map(to_value, arguments))))
+                self._schedule.append((claim.name, None, tuple(map(to_value, arguments)), None))
+
+    def split(self, instance: TemporalInstance) -> list[TemporalInstance]:
+        """Return the conjuncts of an instance if its automaton is too large, and else itself."""
+        ground = self._ground(_key(instance))
+        if self._has_tables(ground.formula, len(ground.conditions)):
+            return [instance]
+        # A violation of one conjunct must not hide that a proposition of a later one raises.
+        self._scan_propositions(ground.conditions)
+        return [*map(instance.with_conjunct, conjuncts(ground))]
+
+    def _try_tabulating(self, formula: Formula, proposition_count: int) -> bool:
+        with suppress(Unsupported):
+            self._tabulate(formula, proposition_count)
+            return True
+        return False
 
     def find(
         self,
@@ -408,9 +431,21 @@ class NativeLassoFinder:
 
     def satisfiable_propositions(self, instance: TemporalInstance, _: GroundFormula) -> int:
         if self._latest is None or self._latest[0] != _key(instance):
-            self._latest = None
-            self._graph.label_positions(self._plan_product(instance.name, _key(instance)))
+            return self._scan_propositions(self._ground(_key(instance)).conditions)
         return self._graph.satisfiable_propositions()
+
+    def _scan_propositions(self, atoms: Sequence[GroundAtom]) -> int:
+        """Evaluate any number of atoms at all positions; return the mask of those that hold."""
+        self._latest, satisfiable = None, 0
+        for begin in range(0, len(atoms), LETTER_BITS):
+            self._graph.label_positions(*self._labelling(atoms[begin : begin + LETTER_BITS]))
+            satisfiable |= self._graph.satisfiable_propositions() << begin
+        return satisfiable
+
+    def _labelling(self, atoms: Sequence[GroundAtom]) -> tuple[list[list[int]], bool]:
+        """Return the table entries of the atoms, and whether any of them reads the step."""
+        entries = [*map(self._predicates.proposition_entry, atoms)]
+        return entries, any(map(self._predicates.is_step_dependent, atoms))
 
     def nonempty_constraints(
         self, constraints: Sequence[FairnessConstraint]
@@ -461,19 +496,21 @@ class NativeLassoFinder:
             self._latest = key, self._pipeline.product(self._graph, key, upcoming, plan)
         return self._latest[1]
 
-    def _plan_product(self, current_claim: str, key: _Key) -> emptiness.ProductPlan:
-        name, premise, arguments = key
+    def _ground(self, key: _Key) -> GroundFormula:
+        name, premise, arguments, conjunct = key
         claims = {**self._predicates.claims, ANY_BEHAVIOUR.name: ANY_BEHAVIOUR}
         claim = witness_claim(claims[name], premise)
         names = (parameter.name for parameter in claim.parameters)
         binding = tuple(zip(names, arguments, strict=True))
-        ground = ground_or_reject(claim, binding)
+        return conjunct or ground_or_reject(claim, binding)
+
+    def _plan_product(self, current_claim: str, key: _Key) -> emptiness.ProductPlan:
+        name, ground = key[0], self._ground(key)
         if name != current_claim and len(ground.conditions) > _MAX_PROPOSITIONS_AHEAD:
             message = "the automaton is too large to build ahead"
             raise Unsupported(message)
         return emptiness.ProductPlan(
             self._tabulate(ground.formula, len(ground.conditions)),
-            [self._predicates.proposition_entry(condition) for condition in ground.conditions],
-            any(map(self._predicates.is_step_dependent, ground.conditions)),
+            *self._labelling(ground.conditions),
             self._starts,
         )

@@ -312,12 +312,14 @@ class CsrStateGraph:
         """Build the edges. Raises `NeedsPythonEngine` if an expansion bails out."""
         self._run_in_batches(self.kernel.build_edges)
 
-    def label_positions(self, plan: ProductPlan) -> None:
+    def label_positions(
+        self, propositions: Sequence[Sequence[int]], is_step_dependent: bool
+    ) -> None:
         """Label every position. Raises `NeedsPythonEngine` if a proposition bails out."""
         self.atom_table = self._install_table(
-            plan.propositions, LivenessField.ATOM_TABLE, LivenessField.ATOM_COUNT
+            propositions, LivenessField.ATOM_TABLE, LivenessField.ATOM_COUNT
         )
-        self.context[LivenessField.IS_STEP_DEPENDENT] = plan.is_step_dependent
+        self.context[LivenessField.IS_STEP_DEPENDENT] = is_step_dependent
         self._run_in_batches(self.kernel.label)
 
     def satisfiable_propositions(self) -> int:
@@ -376,7 +378,7 @@ class NativeProduct:
 
     def __init__(self, graph: CsrStateGraph, plan: ProductPlan) -> None:
         """Label the graph and build the product. Raises `NeedsPythonEngine`."""
-        graph.label_positions(plan)
+        graph.label_positions(plan.propositions, plan.is_step_dependent)
         self._graph, self._tables = graph, plan.tables
         self._kernel, self.context = graph.kernel, graph.context
         self._columns = allocate_product(self.context, plan.tables, graph.arrays.stored_count)

@@ -27,7 +27,7 @@ from contextlib import suppress
 from functools import partial
 from heapq import heappop, heappush
 from itertools import accumulate, chain, count
-from typing import Final, NamedTuple, NoReturn, assert_never
+from typing import Final, NamedTuple, NoReturn
 
 from modelcheck.engines.native.abi.bailouts import NeedsPythonEngine, Unsupported
 from modelcheck.engines.options import Options
@@ -39,10 +39,12 @@ from modelcheck.engines.python.temporal_claims import ground_or_reject
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.symmetry_group import is_orbit_minimum
 from modelcheck.limits import Deadline
+from modelcheck.liveness.automata.conjuncts import conjuncts, restrict
 from modelcheck.liveness.automata.graph import StateLasso
 from modelcheck.liveness.automata.lasso import StemDag
 from modelcheck.liveness.checker import check_liveness
 from modelcheck.liveness.lasso_finder import LassoResult
+from modelcheck.liveness.native.kernel_struct import LETTER_BITS
 from modelcheck.liveness.quotient.graph import NeedsFullGraph, Quotient
 from modelcheck.liveness.quotient.native import NativeQuotient
 from modelcheck.liveness.quotient.order_check import OrderCheck
@@ -243,6 +245,12 @@ class QuotientLassoFinder:
         """Return whether the binding is the least of its orbit; the others are symmetric."""
         return is_orbit_minimum(tuple(map(to_value, arguments)), self._quotient.liveness_group)
 
+    def split(
+        self, instance: temporal_claims.TemporalInstance
+    ) -> list[temporal_claims.TemporalInstance]:
+        """Return the instance itself: `_products` has a product for each conjunct."""
+        return [instance]
+
     def _terms(self, fairness: FairnessEvaluator) -> FairnessTerms:
         if self._fair is None or self._fair.evaluator is not fairness:
             self._fair = FairnessTerms(fairness, self._quotient.encoder, self._order_check)
@@ -389,12 +397,10 @@ def _distinct_conjuncts(ground: ltl.GroundFormula, quotient: Quotient) -> list[l
     """Return the conjuncts of a formula, without those that are permutations of an earlier one."""
     distinct: dict[Hashable, ltl.GroundFormula] = {}
     for part in _conjuncts(ground.formula):
-        numbers: dict[int, int] = {}
-        formula = _renumber(part, numbers)
-        conjunct = ltl.GroundFormula(
-            formula, tuple(ground.conditions[number] for number in numbers)
-        )
-        distinct.setdefault(orbit_key(conjunct, quotient), conjunct)
+        whole = restrict(ground, part)
+        # Each conjunct costs a product, so only one that cannot be compiled is split further.
+        for conjunct in conjuncts(whole) if len(whole.conditions) > LETTER_BITS else (whole,):
+            distinct.setdefault(orbit_key(conjunct, quotient), conjunct)
     return [*distinct.values()]
 
 
@@ -419,21 +425,6 @@ def _conjuncts(formula: ltl.Formula) -> Iterator[ltl.Formula]:
                 yield from _conjuncts(ltl.Implies(case, then))
         case _:
             yield formula
-
-
-def _renumber(formula: ltl.Formula, numbers: dict[int, int]) -> ltl.Formula:
-    """Renumber the propositions in order of occurrence, recording the numbers in `numbers`."""
-    match formula:
-        case ltl.Proposition(number=number):
-            return ltl.Proposition(numbers.setdefault(number, len(numbers)))
-        case ltl.Always(of=of) | ltl.Eventually(of=of):
-            return type(formula)(_renumber(of, numbers))
-        case ltl.Implies(first=first, then=then):
-            return ltl.Implies(_renumber(first, numbers), _renumber(then, numbers))
-        case ltl.Conjunction(of=parts) | ltl.Disjunction(of=parts):
-            return type(formula)(tuple(_renumber(part, numbers) for part in parts))
-        case _:
-            assert_never(formula)
 
 
 # --- Unroll paths and fair SCCs of the annotated quotient into real executions.
