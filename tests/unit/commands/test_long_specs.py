@@ -158,10 +158,60 @@ def test_sampling_runs_an_action_once_in_a_state(load, spy) -> None:
     ids=["choices", "arguments"],
 )
 def test_sampling_stops_within_a_step(load, spy, monkeypatch, source) -> None:
-    monkeypatch.setattr(widening, "_MAX_RUNS", 100, raising=False)
-    program, runs = load(source), spy(TransitionSystem, "_run_once")
+    program, runs, counts = load(source), spy(TransitionSystem, "_run_once"), []
+    for work in range(1000, 30_000, 1000):  # Python versions count it differently.
+        monkeypatch.setattr(widening, "_MAX_WALK_WORK", work)
+        runs.clear()
+        widening.sample_walks(TransitionSystem(program), Extents())
+        counts.append(len(runs))
+    assert any(1 < count < 500 for count in counts)
+
+
+COSTLY = """
+from modelcheck import Spec, action, constraint, init
+
+def fib(k: int) -> int:
+    return k if k < 2 else fib(k - 1) + fib(k - 2)
+
+class Costly(Spec):
+    n: int
+
+    def total(self, k: int) -> int:
+        return sum(i * j % 2 for i in range(k) for j in range(k))
+
+    @init
+    def start(self) -> None:
+        self.n = {init}
+
+    @action
+    def step(self) -> None:
+        self.n = {step}
+
+    @constraint
+    def small(self) -> bool:
+        return {constraint} < 9
+"""
+
+
+@pytest.mark.parametrize("cost", ["self.total(300)", "fib(24)"])
+@pytest.mark.parametrize("place", ["init", "step", "constraint"])
+def test_sampling_stops_within_a_costly_method(tmp_path, monkeypatch, place, cost) -> None:
+    monkeypatch.setattr(widening, "_MAX_WALK_WORK", 50_000, raising=False)
+    parts = {"init": "0", "step": "1", "constraint": "0", place: f"{cost} % 2 + 2"}
+    (path := tmp_path / "costly.py").write_text(COSTLY.format(**parts), encoding="utf-8")
+    program, finished = load_program(path, "Costly"), []
+    owner = program.spec_class
+    name = {"init": "start", "step": "step", "constraint": "small"}[place]
+    method = getattr(owner, name)
+    monkeypatch.setattr(owner, name, lambda self: finished.append(method(self)) or finished[-1])
     widening.sample_walks(TransitionSystem(program), Extents())
-    assert len(runs) == 101
+    assert not finished
+
+
+def test_a_spec_is_checked_although_its_sample_is_empty(run, monkeypatch) -> None:
+    monkeypatch.setattr(widening, "_MAX_WALK_WORK", 0)
+    source = COSTLY.format(init="1000 * self.total(2)", step="self.n // 10", constraint="0")
+    assert run(source).statistics.distinct == 5
 
 
 DEEP = "def depth(k: int) -> int:\n    return 0 if k == 0 else 1 + depth(k - 1) // 2\n"

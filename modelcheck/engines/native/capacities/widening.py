@@ -28,15 +28,12 @@ from modelcheck.engines.model import target_states
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.packing import CapacityOverflow, Packer
 from modelcheck.engines.native.capacities import bounded_module
-from modelcheck.engines.python.choice_enumeration import (
-    ChoiceEnumerator,
-    InternedState,
-    use_context,
-)
+from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.claim_evaluator import ClaimEvaluator
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.refinement import MappingError, RefinementChecker
 from modelcheck.engines.python.transition_system import TransitionSystem
+from modelcheck.host.work_budget import run_within_budget
 from modelcheck.ir.bit_width import is_bounded
 from modelcheck.ir.graph_search import random_walk
 from modelcheck.ir.module import Field, Module, Typed
@@ -62,8 +59,8 @@ _MAX_INTERPRETED: Final = 30_000
 """The work (see `Env.charge`) of searching one method for intermediate values that do not fit."""
 _STATES_PER_BUDGET: Final = 32
 """So many states on the slow path earn the interpreter a further budget."""
-_MAX_RUNS: Final = 250_000
-"""The walks end after running so many methods, even in the middle of a step."""
+_MAX_WALK_WORK: Final = 3_000_000
+"""The walks end after so many calls and iterations, even in the middle of a method."""
 _STEPS: Final = 240
 """The steps of all walks together; they take a small part of the time of a compilation."""
 _MAX_BACKTRACKS: Final = 10_000
@@ -253,22 +250,6 @@ class IntermediateValues:
 # affects a result.
 
 
-class _LimitedChoices(ChoiceEnumerator):
-    """Raises `_OutOfWork` after `_MAX_RUNS`, whether they differ in arguments or in choices."""
-
-    def __init__(self, system: TransitionSystem) -> None:
-        super().__init__(system.predicates)
-        self.searches = system.context.searches
-        self.omitted_handlers = system.context.omitted_handlers
-        self._runs = 0
-
-    def advance(self) -> bool:
-        self._runs += 1
-        if self._runs > _MAX_RUNS:
-            raise _OutOfWork
-        return super().advance()
-
-
 def sample_walks(
     system: TransitionSystem,
     extents: bounded_module.Extents,
@@ -280,7 +261,6 @@ def sample_walks(
     Like a search, this runs an action of the class at most once in a state.  `system` must not be
     used again.
     """
-    system.context = _LimitedChoices(system)
     claims, random = ClaimEvaluator(system, None), Random(0)  # noqa: S311  # not for security
     length = _WALK_LENGTH if max_depth is None else min(_WALK_LENGTH, max_depth)
     seen: set[tuple[int, int]] = set()
@@ -320,7 +300,7 @@ def sample_walks(
         seen.update(new)
         return True
 
-    with use_context(system.context), suppress(_OutOfWork):
+    def take_walks(starts: Sequence[InternedState]) -> None:
         if not starts:
             starts = []
             for transition in islice(system.initial_transitions(), _MAX_OPTIONS):
@@ -340,6 +320,9 @@ def sample_walks(
                 if after is None or not observe(after) or excludes(state, after):
                     break
                 state = after
+
+    with use_context(system.context):
+        run_within_budget(partial(take_walks, starts), _MAX_WALK_WORK)
 
 
 def image_values(
