@@ -150,6 +150,7 @@ def in_order(iterable: _Any) -> _Any:
 
 
 _INDEX: Final = attrgetter("index")
+_MIN_MEMOISED: Final = 32
 
 
 def _sorted_elements(iterable: Iterable[_Any]) -> Sequence[_Any]:
@@ -162,13 +163,43 @@ def _sorted_elements(iterable: Iterable[_Any]) -> Sequence[_Any]:
 def _sorted_by_index(elements: tuple[_Any, ...]) -> tuple[_Any, ...] | None:
     """Sort elements of the first one's sort; return `None` if there is any other value.
 
-    Nested loops ask for the same order many times.  Only the order of a sort can be memoised:
+    Nested loops ask for the same order many times.  Only a sort can be memoised by equality:
     other values may be equal without being the same, as are `1` and `True`.
     """
     cls, *others = {*map(class_of, elements)}
     if others or cls.__eq__ is not object.__eq__:
         return None
     return tuple(sorted(elements, key=_INDEX))
+
+
+class _ByIdentity:
+    """A cache key that tells a set from an equal one, and keeps it alive."""
+
+    def __init__(self, members: frozenset[_Any]) -> None:
+        self.members = members
+
+    def __hash__(self) -> int:
+        return id(self.members)
+
+    def __eq__(self, other: _Any) -> bool:
+        return self.members is other.members
+
+
+def _sorted_frozenset(members: frozenset[_Any]) -> Sequence[_Any]:
+    is_large = len(members) >= _MIN_MEMOISED
+    return (is_large and _sorted_if_plain(_ByIdentity(members))) or _sorted_elements(members)
+
+
+@lru_cache(maxsize=32)
+def _sorted_if_plain(key: _ByIdentity) -> tuple[_Any, ...] | None:
+    """Sort a set, such as a constant in a nested loop; return `None` if its order could change."""
+    return tuple(_sorted_elements(key.members)) if all(map(_is_plain, key.members)) else None
+
+
+def _is_plain(value: _Any) -> bool:
+    if type(value) is tuple:
+        return all(map(_is_plain, value))
+    return is_a(value, (int, str, Sort))
 
 
 def _sorted_items(view: Iterable[tuple[_Any, _Any]]) -> list[tuple[_Any, _Any]]:
@@ -182,12 +213,13 @@ def _values_by_sorted_key(view: _Any) -> list[_Any]:
 
 _DICT: Final[dict[_Any, _Any]] = {}
 _KEYED: Final[tuple[type, ...]] = (
-    *(set, frozenset, dict, defaultdict, Counter, Map),
+    *(set, dict, defaultdict, Counter, Map),
     *(type(_DICT.keys()), KeysView),
 )
 
 _SORTERS: Final[Mapping[type, Callable[[_Any], Sequence[_Any]]]] = {
     **dict.fromkeys(_KEYED, _sorted_elements),
+    frozenset: _sorted_frozenset,
     type(_DICT.items()): _sorted_items,
     ItemsView: _sorted_items,
     type(_DICT.values()): _values_by_sorted_key,
