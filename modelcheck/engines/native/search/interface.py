@@ -122,7 +122,7 @@ class SearchConfig:
     masking_actions: int = 0
     buckets: int = 1 << 14
     buffer_capacity: int = 1 << 14
-    initial_work: int = 20_000
+    initial_work: int = 250
     parallel_threshold: int = 2048
     tier_up_s: float = 0.0
     ignores_symmetry: bool = False
