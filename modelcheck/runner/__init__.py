@@ -2,6 +2,7 @@
 
     request            the frozen request of a command
     spec_runner        call a command's function for each spec, in a child process if need be
+    side_by_side       start later files, classes or variants on idle cores
     spec_loading       load a spec; `restarted` decides on a restart with object graphs, with paths,
                        or with copies of a default's members
     speculation        compile again if a state breaks a presumption of the compiler

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Generator, Iterable
+from collections.abc import Callable, Collection, Generator, Iterable, Mapping
+from contextlib import closing
 from contextvars import ContextVar
 from dataclasses import replace
 from functools import partial
@@ -20,6 +21,7 @@ from modelcheck.host.supervisor import (
 from modelcheck.report.errors import crash_diagnostic
 from modelcheck.report.results.outcome import Outcome, Timings
 from modelcheck.runner.exit_status import InconclusiveError, spec_status
+from modelcheck.runner.side_by_side import run_ahead
 from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.semantics.results.verdict import (
     Inconclusive,
@@ -57,9 +59,30 @@ def stream_outcomes(
 
     It has the violations that were kept.  The other `selected` claims, or all, are inconclusive.
     """
+    results = stream_from_child(partial(_keeping_outcome, work), on_progress)
+    return _surviving_crash(spec, results, selected)
+
+
+def stream_all_outcomes(
+    works: Mapping[str, Work[Outcome | RejectedSpec]],
+    selected: Collection[str],
+    on_progress: ProgressCallback | None,
+    processes: int,
+) -> Generator[Outcome | RejectedSpec]:
+    """Like `stream_outcomes` for each spec in turn, of which `processes` may run at a time."""
+    jobs = [partial(_keeping_outcome, work) for work in works.values()]
+    with closing(run_ahead(jobs, processes)) as children:
+        for spec, job, child in zip(works, jobs, children, strict=True):
+            results = child.results(on_progress) if child else stream_from_child(job, on_progress)
+            yield from _surviving_crash(spec, results, selected)
+
+
+def _surviving_crash(
+    spec: str, results: Iterable[Outcome | RejectedSpec], selected: Collection[str]
+) -> Generator[Outcome | RejectedSpec]:
     start = time.perf_counter()
     try:
-        for result in stream_from_child(partial(_keeping_outcome, work), on_progress):
+        for result in results:
             yield result
             start = time.perf_counter()
     except ChildCrash as crash:

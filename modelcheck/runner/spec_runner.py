@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -27,8 +27,9 @@ from modelcheck.runner import spec_loading
 from modelcheck.runner.errors import TimeoutBeforeLoad, UnknownConstraint, UnknownProperty
 from modelcheck.runner.exit_status import InconclusiveError, spec_status
 from modelcheck.runner.histories import EXPLANATION_LIMITS, explain_result, promise_hint
-from modelcheck.runner.isolation import keeps_outcome, stream_outcomes
+from modelcheck.runner.isolation import keeps_outcome, stream_all_outcomes
 from modelcheck.runner.request import SpecRequest
+from modelcheck.runner.side_by_side import in_order
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_spec
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.vacuity import MistypedComparison, VacuousPass
@@ -59,6 +60,8 @@ class SpecContext:
     refunded_s: float = 0.0
     """The time since `start` that does not count against the limit."""
     options: CompileOptions = DEFAULT_OPTIONS
+    processes: int = 1
+    """How many of the spec and its variants may run at a time."""
 
     def remaining(self, limits: verdicts.Limits) -> verdicts.Limits:
         """Return `limits` less the time already spent on this spec."""
@@ -77,6 +80,7 @@ def for_each_spec(
     *,
     isolates: bool = False,
     selects_each: bool = False,
+    processes: int = 1,
 ) -> Iterator[SpecResult]:
     """Yield the results of `work(request, context)` for each requested spec, until Ctrl-C.
 
@@ -85,17 +89,24 @@ def for_each_spec(
     file runs in this process, which the caller has set aside for it.  With `isolates`, it gets a
     child too if this process may be killed, so that an outcome is left to report.  With
     `selects_each`, a single file may have several specs.
+
+    Up to `processes` files run side by side.  A single file passes them on to its specs, and a
+    single spec to `work`, so that they are never multiplied.
     """
     isolates = isolates and SUPERVISION.get() is not None and not keeps_outcome()
     targets = spec_loading.resolve_targets(request.spec, request.on_note)
     if selects_each and not targets[0].is_from_folder and targets[0].class_name is None:
         targets = [replace(targets[0], selects_each=True)]
-    for target in targets:
-        if target.is_from_folder or isolates:
-            run = partial(run_on_target, target, request, work)
-            results = stream_outcomes(target.name, run, request.properties, on_progress)
-        else:
-            results = run_on_target(target, request, work, on_progress)
+    share = processes if len(targets) == 1 else 1
+    runs = {
+        target.name: partial(run_on_target, target, request, work, processes=share)
+        for target in targets
+    }
+    if targets[0].is_from_folder or isolates:
+        results = stream_all_outcomes(runs, request.properties, on_progress, processes)
+    else:
+        results = runs[targets[0].name](on_progress)
+    with closing(results):
         for result in results:
             yield result
             if isinstance(result, Outcome) and result.result.stopped is verdicts.Reason.INTERRUPTED:
@@ -107,7 +118,8 @@ def run_on_target(
     request: _Request,
     work: Callable[[_Request, SpecContext], Iterator[_T]],
     on_progress: ProgressCallback | None,
-) -> Iterator[_T | RejectedSpec]:
+    processes: int = 1,
+) -> Generator[_T | RejectedSpec]:
     """Run `work` on each spec class of `target`; an error in one does not stop the others."""
     start, limits = time.perf_counter(), request.runner_limits
     try:
@@ -118,15 +130,19 @@ def run_on_target(
         yield RejectedSpec(target.name, error)
         return
     namespaces = [module.namespace for module in file.local_modules()]
-    for spec in specs:
+    share = processes if len(specs) == 1 else 1
+
+    def run(spec: SpecClass, observer: ProgressCallback | None) -> Iterator[_T | RejectedSpec]:
+        began = start if spec is specs[0] else time.perf_counter()
         try:
             applicable = spec_loading.applicable_parameters(parameters, spec, request.parameters)
-            context = SpecContext(target, applicable, file, spec, limits, start, on_progress)
+            context = SpecContext(target, applicable, file, spec, limits, began, observer)
             with reporting_deep_nesting(file.source), restoring_probes(namespaces):
-                yield from work(request, replace(context, show=request.show))
+                yield from work(request, replace(context, show=request.show, processes=share))
         except (SpecError, ConfigError) as error:
             yield RejectedSpec(f"{target.path}::{spec.name}", error)
-        start = time.perf_counter()
+
+    yield from in_order([partial(run, spec) for spec in specs], on_progress, processes)
 
 
 def _load_within_time_limit(

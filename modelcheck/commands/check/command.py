@@ -28,6 +28,7 @@ from modelcheck.runner.exit_status import compare_violations, variant_status
 from modelcheck.runner.histories import with_events
 from modelcheck.runner.progress_log import ViolationsFound
 from modelcheck.runner.request import CheckRequest, with_hunt_time
+from modelcheck.runner.side_by_side import in_order
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
 from modelcheck.runner.speculation import Speculation
@@ -74,8 +75,21 @@ def check(
         preload_engines()
     isolates = (request.limits.bounds_resources or request.flags.keep_going) and not in_process
     return spec_runner.for_each_spec(
-        request, _check_one_of_file, observer, isolates=isolates, selects_each=request.selects_each
+        request,
+        _check_one_of_file,
+        observer,
+        isolates=isolates,
+        selects_each=request.selects_each,
+        processes=_max_processes(request),
     )
+
+
+def _max_processes(request: CheckRequest) -> int:
+    """Return how many specs may run at a time.  Limits and stores assume the whole machine."""
+    engine = request.engine_options
+    is_stored = request.may_have_store or engine.is_sharded
+    is_alone = request.limits.bounds_resources or is_stored or request.is_bounded
+    return 1 if is_alone else engine.threads
 
 
 def _validate_hunt(request: CheckRequest) -> None:
@@ -128,22 +142,31 @@ def _check_one_of_file(request: CheckRequest, context: SpecContext) -> Iterator[
 def _check_spec_and_variants(
     request: CheckRequest, context: SpecContext, variants: list[SpecClass]
 ) -> Iterator[SpecResult]:
-    if not request.variants_only:
-        outcome, note = _check_speculatively(request, context, as_variant=False), None
+    def check_spec(observer: ProgressObserver | None) -> Iterator[SpecResult]:
+        own = replace(context, on_progress=observer)
+        outcome, note = _check_speculatively(request, own, as_variant=False), None
         if request.variant is not None and not (variants or context.target.is_from_folder):
             name = context.spec.name
             note = f"{name} declares no variant: nothing shows that its claims can fail"
         yield _with_model_and_note(outcome, request, note)
-    for variant in variants:
+
+    def check_variant(
+        variant: SpecClass, observer: ProgressObserver | None
+    ) -> Iterator[SpecResult]:
         try:
-            outcome = _check_speculatively(request, context.for_variant(variant), as_variant=True)
+            own = replace(context.for_variant(variant), on_progress=observer)
+            outcome = _check_speculatively(request, own, as_variant=True)
         except (SpecError, ConfigError) as error:
             yield spec_loading.RejectedSpec(
                 f"{context.target.path}::{variant.name}", error, is_variant=True
             )
-            continue
+            return
         note = _note_overridden_parameters(variant, request.parameters)
         yield _with_model_and_note(outcome, request, note)
+
+    jobs = [partial(check_variant, variant) for variant in variants]
+    first = [] if request.variants_only else [check_spec]
+    return in_order([*first, *jobs], context.on_progress, context.processes)
 
 
 def _check_speculatively(
