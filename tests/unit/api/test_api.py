@@ -145,7 +145,12 @@ def test_a_notebook_shows_the_html_report_in_an_iframe() -> None:
 
 
 def test_every_command_line_option_has_an_api_argument() -> None:
-    renamed = {"properties": "claims", "seconds": "time", "memory_bytes": "memory"}
+    renamed = {
+        "drops_dead_messages": "drop_dead_messages",
+        "properties": "claims",
+        "seconds": "time",
+        "memory_bytes": "memory",
+    }
     renamed |= {"states": "max_states", "depth": "max_depth"}
     report_options = {"form", "path", "as_json", "quiet", "color", "full"}
     report_options |= {"graph", "show", "watch"}  # another file to write, and a loop around it all
