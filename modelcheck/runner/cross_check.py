@@ -314,6 +314,13 @@ def silenced() -> Generator[None]:
         logging.disable(level)
 
 
+def _checked_names(result: Result) -> frozenset[str]:
+    """Return the claims and covers to compare.  The walks keep the messages that a search drops."""
+    dropped = verdicts.Inconclusive(verdicts.Reason.DROPPED)
+    claims = (claim for claim in result.properties if claim.verdict != dropped)
+    return frozenset(claim.name for claim in (*claims, *result.covers))
+
+
 def _verdicts(result: Result, selected: Collection[str], *, is_exhaustive: bool) -> Verdicts:
     violated = result.violated
     if not is_exhaustive:
@@ -462,7 +469,7 @@ class _CrossCheck:
     ) -> None:
         """Walk beside the engine, and compare its stored states and its visited set."""
         result, counts = self.result, self.result.statistics
-        checked = frozenset(claim.name for claim in (*result.properties, *result.covers))
+        checked = _checked_names(result)
         selected = checked | ({"deadlock"} if names is None or "deadlock" in names else set())
         # After an error, a search skips states and steps that are hard to tell from lost ones.
         stored = None if "evaluation" in result.violated else searched.visited
@@ -471,8 +478,7 @@ class _CrossCheck:
         steps = None if wants_all else steps
         # Dead messages may disable a guard, so a tour cannot let one state stand for the others.
         small = 0 if result.dead_messages else steps or _SMALL_TRANSITIONS
-        transitions = inf if is_all else small
-        max_runs = _MAX_RUNS
+        transitions, max_runs = inf if is_all else small, _MAX_RUNS
         if counts.generated <= transitions:
             max_runs = ALL_TRANSITIONS if is_all else max(max_runs, _TOUR_RUNS // counts.distinct)
 

@@ -139,9 +139,10 @@ def _search_reduced(
         except networks.Unfit as unfit:
             reason = str(unfit)
     note = f"{spec.loaded.module.name} is searched with its dead messages: {reason}"
+    if observer is not None:
+        observer(Progress(0, 0, 0, 0, 0.0, note))
     limits = options.limits.remaining_after(time.monotonic() - start)
-    result = _search_as_usual(spec, replace(options, limits=limits), engine, observer)
-    return replace(result, note="; ".join(filter(None, (note, result.note))))
+    return _search_as_usual(spec, replace(options, limits=limits), engine, observer)
 
 
 def _with_unchecked_stuck(result: Result, options: Options) -> Result:

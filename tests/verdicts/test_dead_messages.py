@@ -118,7 +118,8 @@ def test_a_claim_about_an_empty_network_is_decided(body, check):
         invariant("if self.net:\n    return not self.votes\nreturn True"),
         invariant("ok = True\nif self.votes:\n    ok = not self.net\nreturn ok"),
         invariant("return not self.votes or not possible(self.count)"),
-        "@step_invariant\ndef claim(self):\n    return not (old(self).votes and happened(self.count))",
+        "@step_invariant\ndef claim(self):\n"
+        "    return not old(self).votes or self.sent != old(self).sent",
         "@temporal\ndef claim(self):\n    return always(lambda: not (self.votes and self.net))",
     ],
 )
@@ -164,7 +165,7 @@ def test_a_cover_that_needs_a_dropped_message_gets_the_usual_search(check):
 def test_a_spec_that_does_not_qualify_is_searched_as_usual(members, extra, reason, check):
     done, usual = check(members, extra=extra), check(members, extra=extra, flags="")
     assert (done.code, done.json["distinct"]) == (usual.code, usual.json["distinct"])
-    assert reason in done.json["note"]
+    assert reason in done.flat
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from modelcheck.commands.check.dead_message_watch import advising_to_drop
 from modelcheck.commands.check.growth import GrowthWatch
 from modelcheck.commands.check.hunt_watch import HuntWatch
 from modelcheck.engines.options import Engine, EngineOptions, Options, ShownCovers
@@ -377,6 +378,8 @@ def _search_exhaustively(
         return search_and_cross_check(spec, options, engine, observer)
     growth, limits = GrowthWatch(spec, options.limits, observer), options.limits
     observe = _with_violation_notes(spec, engine, growth.observe)
+    if not (engine.drops_dead_messages or engine.is_sharded):
+        observe = advising_to_drop(spec.program, observe)
     if request.hunt is False or limits.states is not None or limits.depth is not None:
         return growth.add_growth(search_and_cross_check(spec, options, engine, observe))
     watch = HuntWatch(spec, options, engine, request.seed, observe)

@@ -54,6 +54,8 @@ _BUDGET_S: Final = 60.0
 _MAX_STATES: Final = 500_000
 """The size of the largest model that is searched again."""
 _MAX_PYTHON_STATES: Final = 10_000
+_DROPPING_COST: Final = 4
+"""A search that drops dead messages takes about this many times as long for a state."""
 _MAX_GROWTH: Final = 100
 """With `--all-advice`, recording every event may multiply the states by this much."""
 
@@ -164,6 +166,8 @@ class _CoverSearch:
         states = self.first.statistics.distinct
         is_python = states <= _TINY_STATES or spec.loaded.reasons or self.first.engine == "python"
         limit = _MAX_PYTHON_STATES if is_python else _MAX_STATES
+        if self.first.dead_messages is not None:
+            limit //= _DROPPING_COST
         cost = self.first.statistics.generated * (PYTHON_STEP_COST if is_python else 1)
         if self.request.all_advice:
             limit = max(limit, states * _MAX_GROWTH)

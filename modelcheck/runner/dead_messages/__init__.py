@@ -24,5 +24,6 @@ message has a step.  A claim is decided if further messages cannot turn it again
 Rejected: never delivering an ignored message.  That needs no proof, but it saves far fewer states,
 and hides deadlocks.
 
-Tests: `tests/verdicts/test_dead_messages.py`, and `tests/differential/test_dead_messages.py`.
+Tests: `tests/verdicts/test_dead_messages.py`, and
+`tests/differential/engines/test_dropping.py`.
 """

@@ -213,24 +213,24 @@ class _Search(NativeSearch):
 
     rounds: _Rounds = field(kw_only=True)
 
-    def _resumption(self, previous: SafetySearch, module: Typed) -> None:
+    def resumption_from(self, previous: SafetySearch, module: Typed) -> None:
         """Start again after a widening, since the tables are for one layout."""
 
-    def _with_reduction(self, code: CompiledSpec) -> CompiledSpec:
+    def with_reduction(self, code: CompiledSpec) -> CompiledSpec:
         drop = self.rounds.tables_for(code).drop
         return code._replace(kernel=replace(code.kernel, canonical=drop))
 
-    def _new_fallback(self, code: CompiledSpec, **options: Any) -> WideningFallback:  # noqa: ANN401  # those of the class
+    def new_fallback(self, code: CompiledSpec, **options: Any) -> WideningFallback:  # noqa: ANN401  # those of the class
         fallback = _Fallback(
             self.system, code.layout, code.bits, self.options.properties, **options
         )
         fallback.tables = self.rounds.tables_for(code)
         return fallback
 
-    def _initial_states(self, code: CompiledSpec, fallback: WideningFallback) -> InitialStates:
-        return _InitialStates(super()._initial_states(code, fallback), self.rounds.tables_for(code))
+    def initial_states(self, code: CompiledSpec, fallback: WideningFallback) -> InitialStates:
+        return _InitialStates(super().initial_states(code, fallback), self.rounds.tables_for(code))
 
-    def _configured(self, config: SearchConfig, code: CompiledSpec) -> SearchConfig:
+    def configured(self, config: SearchConfig, code: CompiledSpec) -> SearchConfig:
         tables = self.rounds.tables_for(code)
         return replace(config, successor_hook=tables.hook, on_kernel=tables.use_kernel)
 
@@ -270,7 +270,7 @@ class _InitialStates:
 class _Builder(ResultBuilder):
     """Puts every dropped delivery into a trace, and then removes the needless steps."""
 
-    def _concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
+    def concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
         transitions: list[Transition] = []
         last: InternedState | None = None
         for stored in path:
@@ -305,5 +305,5 @@ class _Builder(ResultBuilder):
             )
         return complete_by_replay(model, Trace(tuple(map(model.to_step, path))), hit)
 
-    def _find_hidden_deadlock(self) -> tuple[VacuousPass, ...]:
+    def find_hidden_deadlock(self) -> tuple[VacuousPass, ...]:
         return ()  # It would look up successors that still have dead messages.

@@ -320,9 +320,8 @@ class EngineView:
             return []
         if program.runtime is None:
             if (declared := self._module.find_claim(name)) is None:
-                return (
-                    None  # A search that drops messages compiles only the claims that it decides.
-                )
+                # A search that drops messages compiles only the claims that it decides.
+                return None
             parameters = declared.function.parameters
             columns = [enumerate_objects(p.type, program.classes) for p in parameters]
             for position, hint in program.argument_hints.get(name, {}).items():

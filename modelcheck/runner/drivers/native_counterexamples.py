@@ -178,7 +178,7 @@ class ResultBuilder:
     def with_vacuity(self, result: Result) -> Result:
         """Return `result` with the advice on vacuous claims and on a hidden deadlock."""
         return with_vacuity_advice(
-            result, self._names, self._deadline, self._find_vacuity, self._find_hidden_deadlock
+            result, self._names, self._deadline, self._find_vacuity, self.find_hidden_deadlock
         )
 
     def _find_vacuity(
@@ -196,7 +196,7 @@ class ResultBuilder:
         module = self._program.module
         return vacuity_diagnostics(module, coverage.probes, uncovered, finals, properties)
 
-    def _find_hidden_deadlock(self) -> tuple[VacuousPass, ...]:
+    def find_hidden_deadlock(self) -> tuple[VacuousPass, ...]:
         search = self._search
         if isinstance(search, interface.ShardedResult):
             deadlock = search.hidden_deadlock
@@ -204,7 +204,7 @@ class ResultBuilder:
             deadlock = first_hidden_deadlock(search, self._code, self._deadline.advice)
         if deadlock is None:
             return ()
-        transitions_so_far, last = self._concretise_path(tuple(search.path(deadlock)))
+        transitions_so_far, last = self.concretise_path(tuple(search.path(deadlock)))
         enabled = [step.action for step in self._system.successors(last)]
         return (hidden_deadlock_diagnostic(self._system, transitions_so_far, enabled),)
 
@@ -333,7 +333,7 @@ class ResultBuilder:
     def _replay_hit(self, located: LocatedHit[HitLocation]) -> tuple[Trace, Hit]:
         """Return the replayed trace of a hit, and the hit at its end."""
         expected, where = located.hit, located.where
-        transitions_so_far, last = self._concretise_path(where.path)
+        transitions_so_far, last = self.concretise_path(where.path)
         for transition in self._last_step_candidates(where, last):
             for hit in self._hits_at_end(last, transition, where):
                 is_expected = (hit.kind, hit.name) == (expected.kind, expected.name)
@@ -344,7 +344,7 @@ class ResultBuilder:
         message = f"CPython does not reproduce the hit of {expected.name}"
         raise InternalError(message)
 
-    def _concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
+    def concretise_path(self, path: tuple[int, ...]) -> tuple[list[Transition], InternedState]:
         """Return concrete transitions along a path of canonical states, and the last state."""
         transitions_so_far: list[Transition] = []
         last: InternedState | None = None

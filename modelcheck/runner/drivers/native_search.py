@@ -122,7 +122,7 @@ class NativeSearch:
     def _attempt(self, module: Typed, previous: SafetySearch | None) -> SafetySearch:
         """Search in the layout of `module`, from the states of `previous` if there are many."""
         names, deadline = self.options.properties, self.deadline
-        resumption = None if previous is None else self._resumption(previous, module)
+        resumption = None if previous is None else self.resumption_from(previous, module)
         is_hot = (
             previous is not None
             and resumption is not None
@@ -133,9 +133,9 @@ class NativeSearch:
             self._new_monitor() if previous is None or resumption is None else previous.monitor
         )
         code, liveness_code = self._compile(module, opt_level, monitor)
-        code, is_symmetric = self._with_reduction(code), self.group.order > 1
+        code, is_symmetric = self.with_reduction(code), self.group.order > 1
         fallback = deadline.run_with_limits(
-            lambda: self._new_fallback(
+            lambda: self.new_fallback(
                 code,
                 is_symmetric=is_symmetric,
                 canonical=code.canonicalise,
@@ -147,7 +147,7 @@ class NativeSearch:
         if previous is not None and resumption is not None:
             fallback.take_over(previous.fallback)
         refinement = InitialRefinementCheck(fallback, code) if fallback.claims.refinements else None
-        initial = deadline.run_with_limits(lambda: self._initial_states(code, fallback))
+        initial = deadline.run_with_limits(lambda: self.initial_states(code, fallback))
         batches: list[bytes] = []
         masking = sum(1 << action for action in masking_actions(self.system.program.module))
 
@@ -178,7 +178,7 @@ class NativeSearch:
             code.bits.masks(names),
             _record_initial_states(initial, code.layout, refinement, batches),
             fallback,
-            self._configured(
+            self.configured(
                 replace(config, monitor=monitor, records_witnesses=is_cross_checked), code
             ),
             deadline=deadline,
@@ -192,17 +192,17 @@ class NativeSearch:
 
     # A search that stores other states than the spec's overrides the next four methods.
 
-    def _with_reduction(self, code: CompiledSpec) -> CompiledSpec:
+    def with_reduction(self, code: CompiledSpec) -> CompiledSpec:
         return code
 
-    def _new_fallback(self, code: CompiledSpec, **options: Any) -> WideningFallback:  # noqa: ANN401  # those of the class
+    def new_fallback(self, code: CompiledSpec, **options: Any) -> WideningFallback:  # noqa: ANN401  # those of the class
         names = self.options.properties
         return WideningFallback(self.system, code.layout, code.bits, names, **options)
 
-    def _initial_states(self, code: CompiledSpec, fallback: WideningFallback) -> InitialStates:
+    def initial_states(self, code: CompiledSpec, fallback: WideningFallback) -> InitialStates:
         return enumerate_initial_states(fallback, self.native.cache)
 
-    def _configured(
+    def configured(
         self, config: interface.SearchConfig, code: CompiledSpec
     ) -> interface.SearchConfig:
         return config
@@ -214,7 +214,7 @@ class NativeSearch:
         claims = monitored_claims(module, self.group, options.properties)
         return Monitor(module, claims) if claims else None
 
-    def _resumption(self, previous: SafetySearch, module: Typed) -> Resumption | None:
+    def resumption_from(self, previous: SafetySearch, module: Typed) -> Resumption | None:
         search, declared = previous.result, self.system.program.module
         if (
             search.checkpoint is None

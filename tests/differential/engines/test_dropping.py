@@ -48,7 +48,8 @@ class S(Spec):
         self.at[node] += 1
 
     def handle(self, node: int, kind: int) -> None:
-        stage, reply = RULES[((self.protocol * 2 + node) * {stages} + self.at[node]) * {kinds} + kind]
+        row = (self.protocol * 2 + node) * {stages} + self.at[node]
+        stage, reply = RULES[row * {kinds} + kind]
         if stage >= 0:
             self.at[node], self.seen[node] = stage, kind
         if reply >= 0:
@@ -127,7 +128,7 @@ FORMS = {
 
 def random_spec(form, seed):
     """Return protocols that ignore most messages, and sometimes go back to an earlier stage."""
-    random, rules = Random(seed), []
+    random, rules = Random(seed), []  # noqa: S311
     for _, _, stage, _ in product(range(PROTOCOLS), range(2), range(STAGES), range(KINDS)):
         later = random.randrange(STAGES) if random.random() < 0.15 else min(STAGES - 1, stage + 1)
         reply = random.randrange(KINDS) if random.random() < 0.6 else -1
