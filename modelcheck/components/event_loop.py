@@ -169,14 +169,14 @@ class EventLoop(_Loop):
 
     slow_callback_duration = 0.1
     _IGNORED_BY_KEYS = ("_failures",)
-    """The attributes that do not tell paths apart.  A state that is copied has them all, so no
-    attribute may count steps or tasks."""
+    """The key of a path omits `_IGNORED_BY_KEYS`.  A state that is copied has all attributes, so
+    none may count steps or tasks."""
     _OMITTED_BY_TRACES = frozenset(
         {"_patience", "_defers_input", "_horizon", "_holds_back_input", "_is_input", "_is_stepping"}
         | {"_cancelling_tasks", "_expects_cancellations", "_logged", "_failures"}
         | {"_task_factory", "_exception_handler", "_debug"}
     )
-    """Saved traces of copied states lack these attributes, and a replay compares whole states."""
+    """Saved traces of copied states lack `_OMITTED_BY_TRACES`, and a replay compares states."""
 
     def __init__(
         self, *, now: float = 0.0, patience: float = math.inf, defers_input: bool = False
@@ -474,7 +474,7 @@ class EventLoop(_Loop):
         """Do nothing, since `run_in_executor` is refused."""
 
     def _check_closed(self) -> None:
-        """Do nothing.  `BaseEventLoop.create_task` calls this."""
+        """Do nothing.  `BaseEventLoop.create_task` calls the `_check_closed` of its loop."""
 
     def time(self) -> float:
         """Return `now`, which only `advance` changes."""
