@@ -118,8 +118,10 @@ def test_a_claim_about_an_empty_network_is_decided(body, check):
         invariant("if self.net:\n    return not self.votes\nreturn True"),
         invariant("ok = True\nif self.votes:\n    ok = not self.net\nreturn ok"),
         invariant("return not self.votes or not possible(self.count)"),
-        "@step_invariant\ndef claim(self):\n"
-        "    return not old(self).votes or self.sent != old(self).sent",
+        (
+            "@step_invariant\ndef claim(self):\n"
+            "    return not old(self).votes or self.sent != old(self).sent"
+        ),
         "@temporal\ndef claim(self):\n    return always(lambda: not (self.votes and self.net))",
     ],
 )

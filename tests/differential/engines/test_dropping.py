@@ -151,10 +151,9 @@ def search(spec, engine):
     return result, {state[:-1] for state in states}, quiet
 
 
+@pytest.mark.mostly_thorough
 @pytest.mark.parametrize("form", FORMS)
-@pytest.mark.parametrize(
-    "seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2, 3))]
-)
+@pytest.mark.parametrize("seed", range(4))
 def test_messages_that_revive_are_kept(form, seed, write):
     target = spec_loading.Target(write("s.py", random_spec(form, f"{form} {seed}")), None)
     file, (cls,) = spec_loading.load_target(target, ())

@@ -88,8 +88,8 @@ def _discarded_messages(fields: Sequence[Part], steps: Steps) -> Iterator[str]:
             kinds = sorted({field.kinds[message] for message in field.kinds.keys() & messages})
             yield (
                 f"`{action}` removes some {', '.join(kinds) or 'members'} from `{field.path}` with "
-                "no other effect: try `--drop-dead-messages`, or discard a message once its receiver "
-                'will always ignore it (see "Dropping dead messages" in '
+                "no other effect: try `--drop-dead-messages`, or discard a message once its "
+                'receiver will always ignore it (see "Dropping dead messages" in '
                 "docs/how-to/large-models.md)"
             )
 
