@@ -98,6 +98,7 @@ def test_a_step_names_its_task_and_the_lines_that_it_runs(mc, write):
         "timer run fires for asyncio.timeout cancels getter",
         (
             "getter run runs from s.py:16 > s.py:10 (with CancelledError) and raises TimeoutError"
+            " in App.get (s.py:15)"
             " wakes main#1"
         ),
         'App.note run runs as a callback app.log: + "done"',
@@ -134,8 +135,10 @@ def test_a_step_that_settles_and_raises_lists_each_callback_and_its_changes(mc, 
     assert rows(mc("check", write("s.py", source)).out)[-1].startswith(
         "run timer fires for asyncio.timeout timer cancels getter"
         " getter runs from s.py:16 > s.py:10 (with CancelledError) and raises TimeoutError"
+        " in App.get (s.py:15)"
         " getter wakes main#1 App.note runs as a callback"
         " main#1 runs from s.py:26 (with TimeoutError) and raises TimeoutError"
+        " in App.get (s.py:15)"
         ' app.log: + "done" error: TimeoutError'
     )
 

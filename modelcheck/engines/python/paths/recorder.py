@@ -24,7 +24,7 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Final
 
-from modelcheck.engines.python.call_stack import frame_place, is_user_code
+from modelcheck.engines.python.call_stack import call_stack, frame_place, is_user_code
 from modelcheck.engines.python.paths.display import (
     Display,
     TrackedDisplay,
@@ -130,6 +130,8 @@ class Recorder:
         if task.cancelled():
             return replace(turn, outcome="cancelled")
         exception = _exception_text(task)
+        if exception and (stack := call_stack(task._exception)):  # noqa: SLF001
+            exception += f" in {stack[-1]}"
         return replace(turn, outcome="raised" if exception else "returned", exception=exception)
 
     def _effects(self) -> tuple[Effect, ...]:
