@@ -48,6 +48,8 @@ NON_SEMANTIC_FIELDS = {
     "is_while",  # the loop's body, which the digest covers, ends as a `while` does
     "temporal_claim",  # like "role", set only inside a proof, on a cover whose name repeats it
     "role",
+    "shown",  # like "is_reference", only in the values of a report, which no spec has
+    "is_reference",
 }
 """Fields that no step or claim depends on: documentation, locations and derived data."""
 SPELLING_FIELDS = {
