@@ -15,7 +15,7 @@ or 48 bits slow the hottest loops.  Restarting with wider ids loses hours of sea
 
 from __future__ import annotations
 
-from enum import IntEnum, auto
+from enum import IntEnum, auto, unique
 from typing import Final, Literal, NamedTuple
 
 from modelcheck.source.frozen import frozen
@@ -89,6 +89,7 @@ class KernelStatus(IntEnum):
     """The Python engine must evaluate the claims on the step at `POSITION`, or on its target."""
 
 
+@unique  # A group of fields must not run into the next cache line's.
 class SearchField(IntEnum):
     """The fields of the search context, which all workers share.
 
@@ -145,7 +146,7 @@ class SearchField(IntEnum):
     LEVELS_BEGUN = auto()
     LEVEL_DISTINCT = auto()
     """The number of distinct states when the current level began."""
-    STORED_COUNT = 4 * CACHE_LINE_WORDS
+    STORED_COUNT = 5 * CACHE_LINE_WORDS
     EXCLUDED_COUNT = auto()
     GENERATED_COUNT = auto()
     STATE_BITS_HIT = auto()
@@ -159,12 +160,12 @@ class SearchField(IntEnum):
     """The address up to which the pages of the store are committed, or about to be."""
     PREFAULT_LIMIT = auto()
     """The address up to which workers may touch them ahead of the states; 0 if not at all."""
-    TICKET = 6 * CACHE_LINE_WORDS
-    TURN = 7 * CACHE_LINE_WORDS
-    HALT = 8 * CACHE_LINE_WORDS
+    TICKET = 7 * CACHE_LINE_WORDS
+    TURN = 8 * CACHE_LINE_WORDS
+    HALT = 9 * CACHE_LINE_WORDS
 
 
-SEARCH_CONTEXT_WORDS: Final = 9 * CACHE_LINE_WORDS
+SEARCH_CONTEXT_WORDS: Final = 10 * CACHE_LINE_WORDS
 
 
 class WorkerField(IntEnum):
