@@ -87,7 +87,7 @@ class Readers:
                 branches = (st.Return(then),), (st.Return(otherwise),)
                 return self.returns_only((st.If(condition, *branches),), truth)
             case ex.Membership(element, container):
-                return truth and self.is_message_set(container) and not self.reads(element)
+                return truth and self._gains(container) and not self.reads(element)
             case ex.Compare(op, left, right):
                 is_mirrored = self.reads(right)
                 sides = (op.converse, right, left) if is_mirrored else (op, left, right)
@@ -100,19 +100,34 @@ class Readers:
                 return False
 
     def _flip_of_comparison(self, op: ex.Relation, size: Expr, bound: Expr) -> bool | None:
+        """Return the value to which a comparison flips, if any.  Sets compare by inclusion."""
         is_empty_set = isinstance(bound, ex.SetLiteral) and not bound.elements
         if op in {ex.Relation.EQ, ex.Relation.NE}:
             is_zero = isinstance(bound, ex.Literal) and bound.value == 0 and self._grows(size)
-            is_emptiness = is_zero or (is_empty_set and self.is_message_set(size))
+            is_emptiness = is_zero or (is_empty_set and self._gains(size))
             return op is ex.Relation.NE if is_emptiness else None
-        is_monotone = self._grows(size) and not self.reads(bound)
+        is_monotone = (self._grows(size) or self._gains(size)) and not self.reads(bound)
         return op in {ex.Relation.GT, ex.Relation.GE} if is_monotone else None
+
+    def _gains(self, members: Expr) -> bool:
+        """Return whether further messages can only add to a set, as to `PerfectLinks.pending()`."""
+        match members:
+            case ex.Call(st.Function(body=(st.Return(value),)), arguments) if value is not None:
+                return not self.reads(*arguments) and self._gains(value)
+            case ex.SetComprehension(element, (ex.Generator(_, _, source, tests),)) if tests:
+                return (
+                    not self.reads(element, source)
+                    and is_total(element)
+                    and self.flips_only_to(ex.And(tests), True)
+                )
+            case _:
+                return self.is_message_set(members)
 
     def _grows(self, number: Expr) -> bool:
         """Return whether an expression counts messages, and so is never negative."""
         match number:
             case ex.Size(operand):
-                return self.is_message_set(operand)
+                return self._gains(operand)
             case ex.Arith(ex.ArithOp.ADD, left, right):
                 return self._grows(left) and self._grows(right)
             case ex.Sum(ex.ListComprehension(element, generators)):

@@ -22,8 +22,16 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.monotonic import monotonic_sorts
-from modelcheck.ir.traversal import Node, has_node, reaches_node, rename, walk, walk_with_callees
-from modelcheck.passes.expr_properties import is_total, may_choose, strip_narrowing, use_count
+from modelcheck.ir.traversal import (
+    Node,
+    free_names,
+    has_node,
+    reaches_node,
+    rename,
+    walk,
+    walk_with_callees,
+)
+from modelcheck.passes.expr_properties import is_total, may_choose, strip_narrowing
 from modelcheck.runner.dead_messages.monotonicity import Readers
 from modelcheck.source.span import NO_SPAN, Span
 
@@ -257,9 +265,9 @@ class _Step:
                 and all(map(is_total, tests))
             ):
                 return False
-            case ex.MapComprehension(ex.Local(name) as key, item, (generator,)) if not reads(
+            case ex.MapComprehension(ex.Local() as key, item, (generator,)) if not reads(
                 generator
-            ) and not any(use_count(x, name) for x in path[1]):
+            ) and free_names(*path[1]).isdisjoint(generator.targets):
                 inner = values | {x: self._unknown() for x in generator.targets}
                 return self._keeps(item, (path[0], (*path[1], key)), inner)
             case ex.Conditional(test, then, otherwise) if not reads(test):

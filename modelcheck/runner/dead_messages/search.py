@@ -120,7 +120,7 @@ def _with_undecided(
         if claim is not None and is_searched and is_decided(claim, networks.fields):
             continue
         if kind is ClaimKind.COVER:
-            if name not in reached and result.is_search_finished and not result.violations:
+            if name not in reached and result.is_search_finished:
                 reason = (
                     f"the cover `{name}` may need a dropped message"  # It has no third verdict.
                 )
@@ -201,6 +201,14 @@ class _Rounds:
             return replace(safety, result=replace(safety.result, stopped=stop_reason(error)))
 
     def _builder(self, settlement: Settlement, safety: SafetySearch) -> ResultBuilder:
+        # An excluded state has no steps, so what is dropped from it is never delivered.
+        readers, search = Readers(frozenset(self.networks.fields)), safety.result
+        for bit, claim in enumerate(safety.code.bits.states):
+            state = search.first_states.get(bit) if claim.kind.is_selectable else None
+            is_excluded = state is not None and search.store.is_excluded(state)
+            if is_excluded and readers.reads(*claim.function.body):
+                reason = f"`{claim.name}` reads a network in a state that a constraint excludes"
+                raise Unfit(reason)
         parts = safety.code, safety.fallback, safety.initial_states, safety.result
         return _Builder(
             self.program, TRIVIAL_GROUP, *parts, None, self.options.properties, settlement
