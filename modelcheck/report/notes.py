@@ -179,6 +179,8 @@ def cut_short_text(entry: CutShort) -> str:
     """Return which advice is missing, why, and how to get it."""
     if entry.reason is Reason.NOT_SHARDED:
         return f"{entry.advice.value}: --store and --cluster keep no state graph"
+    if entry.reason is Reason.DROPPED:
+        return f"{entry.advice.value}: not with --drop-dead-messages"
     why, fix = {
         None: ("too many steps", "use --all-advice"),
         Reason.STATES: ("too many states", "raise --max-states"),

@@ -207,3 +207,13 @@ def test_a_long_search_names_the_option_only_if_it_would_gain(mc, write, monkeyp
     for extra, is_advised in (("", True), ("        self.votes += 1", False)):
         spec = write("poll.py", SPEC.format(extra=extra, final="True"))
         assert ("--drop-dead-messages" in mc("check", spec).text) is is_advised
+
+
+def test_a_variant_whose_claim_is_undecided_is_not_said_to_differ(mc, write):
+    claims = indent(invariant("return not self.votes or not self.net"), "    ")
+    claims += "    @invariant\n    def early(self):\n        return self.sent < 3\n"
+    variant = '\n@variant(breaks=["claim", "early"])\nclass Broken(Poll):\n    pass\n'
+    spec = write("poll.py", SPEC.format(extra="", final="True") + claims + variant)
+    done = mc("check --drop-dead-messages --variant all", spec)
+    assert "inconclusive: dropped-messages" in done.flat
+    assert not any(text in done.flat for text in ("not as declared", "not violated", "None"))

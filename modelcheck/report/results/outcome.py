@@ -120,7 +120,8 @@ class Outcome:
         """
         if self.declared is None or self.declared.as_declared:
             return False
-        return bool(self.declared.undeclared) or self.result.is_exhaustive_within_constraints
+        is_complete = self.result.is_exhaustive_within_constraints and not self.result.has_undecided
+        return bool(self.declared.undeclared) or is_complete
 
     @property
     def not_proved(self) -> tuple[str, ...]:

@@ -487,7 +487,9 @@ def _violation_rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str,
         claim.name: f"after {verdict.trace.depth}" if verdict.loop is None else "forever"
         for claim, verdict in outcome.result.violations
     }
-    missed = "not violated" if outcome.result.is_exhaustive_within_constraints else "not found"
+    result = outcome.result
+    is_complete = result.is_exhaustive_within_constraints and not result.has_undecided
+    missed = "not violated" if is_complete else "not found"
     pairs = [(name, actual.get(name, missed)) for name in expected]
     kinds = {claim.name: "lemma " for claim in outcome.module.claims if claim.lemma}
     kinds |= {refinement.name: "mapping " for refinement in outcome.module.refinements}
@@ -497,7 +499,6 @@ def _violation_rows(outcome: Outcome, options: RenderOptions) -> list[tuple[str,
         if name not in expected
     ]
     (claim, steps), *others = pairs or [("nothing", "nothing")]
-    result = outcome.result
     states = f"{result.statistics.distinct:,}" if result.method.counts_states else ""
     first = (outcome.module.name, claim, steps, states, _status_cell(outcome, options))
     return [first, *(("", *pair, "", "") for pair in others)]
@@ -508,6 +509,8 @@ def _status_cell(outcome: Outcome, options: RenderOptions) -> str:
         return options.paint("as declared", Style.GOOD)
     if outcome.result.stopped is verdicts.Reason.CROSS_CHECK:
         return options.paint(f"inconclusive: {verdicts.Reason.CROSS_CHECK.value}", Style.OPEN)
+    if outcome.result.has_undecided and not outcome.differs_from_declaration:
+        return options.paint(f"inconclusive: {verdicts.Reason.DROPPED.value}", Style.OPEN)
     if outcome.verdict is OverallVerdict.INCONCLUSIVE:
         return options.paint(f"inconclusive: {outcome.reason}", Style.OPEN)
     holds = outcome.verdict in {OverallVerdict.HOLDS, OverallVerdict.WITHIN}

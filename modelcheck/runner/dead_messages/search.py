@@ -44,7 +44,7 @@ from modelcheck.semantics.interpreter.every_order import find_order_dependences,
 from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result
+from modelcheck.semantics.results.verdict import Advice, Inconclusive, Reason, Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
@@ -81,6 +81,10 @@ def search_without_dead_messages(
         has_lost_symmetry = engine.uses_symmetry and symmetry_group(declared).order > 1
         summary = verdicts.DeadMessages(networks.fields, rounds.count, has_lost_symmetry)
         result = _with_undecided(result, declared, networks, options.properties)
+        if safety.result.always_enabled:
+            result = result.without_advice(Advice.HIDDEN_DEADLOCK, Reason.DROPPED)
+        if options.properties is None and options.checks_stuck(declared):
+            result = result.without_advice(Advice.STUCK, Reason.DROPPED)
         hand_to_cross_check(safety.fallback.system, safety, result, TRIVIAL_GROUP, options)
         if options.on_stored is not None:
             options.on_stored(stored_search(program.module, safety)._replace(remains=None))

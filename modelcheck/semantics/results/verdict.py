@@ -690,6 +690,11 @@ class Result:
         return self.stopped is Reason.MERGED and not (has_violation or self.path_gaps)
 
     @property
+    def has_undecided(self) -> bool:
+        """Whether a claim is left open because it could see a dropped message."""
+        return any(claim.verdict == Inconclusive(Reason.DROPPED) for claim in self.properties)
+
+    @property
     def is_refuted(self) -> bool:
         """Whether it has a trace of the cross-check, which the engines may be unable to follow."""
         return self.cross_check is not None and self.cross_check.refuted is not None
