@@ -5,7 +5,7 @@ compiled code. It reports the median wall time of the whole command. In `all_to_
 message is dead, so that row shows what the option costs.
 
 `survey` checks every spec of the library and the benchmarks under a limit on states, and lists
-whether it qualifies. `>` marks a search that ended early, at a limit or a violation.
+those that qualify. `>` marks a search that ended early, at a limit or a violation.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def survey_rows(path: Path, flags: Sequence[str]) -> Iterator[tuple[str, ...]]:
     try:
         run = run_check(str(path), OPTION, *flags)
         for reduced in run.reports:
-            title = f"{name}::{reduced['spec'].rpartition('::')[2]}"
+            title = f"{path.stem}::{reduced['spec'].rpartition('::')[2]}"
             if "dead_messages" in reduced:
                 (plain,) = run_check(reduced["spec"], *flags).reports
                 networks = ", ".join(reduced["dead_messages"]["networks"])
@@ -120,6 +120,7 @@ def main() -> None:
     parser.add_argument("--turns", type=int, default=1, help="runs of each timed command")
     parser.add_argument("--max-states", help="default: none for `time`, 1000000 for `survey`")
     parser.add_argument("--time", default="30", help="for `survey`, the limit on each search")
+    parser.add_argument("--all", action="store_true", help="list why the others do not qualify")
     options = parser.parse_args()
     counts = ("verdict", "states", "with the option", "times fewer")
     if options.mode == "time":
@@ -131,7 +132,8 @@ def main() -> None:
     flags = ("--max-states", options.max_states or "1000000", "--time", options.time)
     paths = selected_files(["specs", "benchmarks/specs"], options.only)
     rows = [row for path in paths for row in survey_rows(path, flags)]
-    print(format_table(("spec", "qualifies", *counts, "networks, or why not"), rows))
+    shown = [row for row in rows if options.all or row[1] == "yes"]
+    print(format_table(("spec", "qualifies", *counts, "networks, or why not"), shown))
     print(f"\n{sum(row[1] == 'yes' for row in rows)} of {len(rows)} specs qualify.")
 
 

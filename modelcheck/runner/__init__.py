@@ -8,6 +8,7 @@
     speculation        compile again if a state breaks a presumption of the compiler
     engine_selection   choose among `drivers/`, which run an engine and rebuild its traces
     tier_trial         a short search on the Python tier, before `accelerated_search`
+    dead_messages/     `--drop-dead-messages`
     hunt/              `--hunt`
     cross_check        compare with a live instance, through `drivers/cross_check_views.py`
     new_interpreter/   repeat the traces and some random paths in a new process, if a spec on the

@@ -17,6 +17,7 @@ TOPICS: Final = {
         "engines/native/kernel/hash_table.py",
         "engines/native/kernel/successor_filter.py",
         "engines/native/search/array_store.py",
+        "runner/dead_messages/",
         "engines/sharded/coordinator.py",
         "engines/sharded/node.py",
         "engines/sharded/visited/shard_set.py",
