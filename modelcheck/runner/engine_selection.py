@@ -142,7 +142,8 @@ def _search_reduced(
     if observer is not None:
         observer(Progress(0, 0, 0, 0, 0.0, note))
     limits = options.limits.remaining_after(time.monotonic() - start)
-    return _search_as_usual(spec, replace(options, limits=limits), engine, observer)
+    result = _search_as_usual(spec, replace(options, limits=limits), engine, observer)
+    return replace(result, note=result.note or note)
 
 
 def _with_unchecked_stuck(result: Result, options: Options) -> Result:
