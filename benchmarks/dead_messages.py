@@ -134,7 +134,7 @@ def main() -> None:
     rows = [row for path in paths for row in survey_rows(path, flags)]
     shown = [row for row in rows if options.all or row[1] == "yes"]
     print(format_table(("spec", "qualifies", *counts, "networks, or why not"), shown))
-    print(f"\n{sum(row[1] == 'yes' for row in rows)} of {len(rows)} specs qualify.")
+    print(f"\nOf {len(rows)} specs, {sum(row[1] == 'yes' for row in rows)} qualify.")
 
 
 if __name__ == "__main__":

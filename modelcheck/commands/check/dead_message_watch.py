@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 LONG_STATES: Final = 2_000_000
 """The option has one worker and tables of its own, so a smaller search hardly gains."""
 _MIN_IGNORED_SHARE: Final = 0.15
-"""In `benchmarks/specs/quorum`, the register has 0.10 and loses time; Paxos has 0.19 and gains."""
+"""In `benchmarks/specs/quorum`, the register has 0.10 and hardly gains, but Paxos has 0.19."""
 _MAX_GROUP_ORDER: Final = 6
 """The option gives up symmetry, which with a larger group may save more."""
 
