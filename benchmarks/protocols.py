@@ -229,7 +229,8 @@ def summarise(proofs: Sequence[str], times_s: Sequence[float]) -> str:
     return (
         f"Of {len(proofs)} specs, {count('for every')} are proved for every size. At one size,"
         f" {count('its lemmas')} are proved from their lemmas, {count('lemmas? found')} from"
-        f" inferred ones, and {count('reachable set')} from the reachable set. The median time is"
+        f" inferred ones, and {count('reachable set')} from the reachable set."
+        f" No proof is found for {count('none found')}. The median time is"
         f" {median(times_s):.1f} s, and the longest {max(times_s):.1f} s."
     )
 

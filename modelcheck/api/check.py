@@ -49,7 +49,7 @@ def check(
     """Check one spec exhaustively, in a child process, and return a `CheckResult`.
 
     `spec` is a class, `"path.py"` or `"path.py::Class"`. The other arguments match the options of
-    `mc check` with the same name, except for these:
+    `mc check` with the same name, which `mc check --help` explains, except for these:
 
     | argument | option of `mc check` |
     |---|---|

@@ -100,6 +100,8 @@ def main(arguments: list[str]) -> int:
         )
         tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
     summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    different = tally["different"] or "none"
+    sys.stdout.write(f"The results differ for {different} of {options.specs} specs.\n\n")
     sys.stdout.write(f"seed {options.seed}: {summary}\n")
     return 1 if tally["different"] else 0
 

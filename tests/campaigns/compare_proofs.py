@@ -268,7 +268,7 @@ def _violated_claims(result: Result) -> frozenset[str]:
 # The report
 
 
-def render_report(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) -> str:
+def render_report(suite: Suite, tallies: Mapping[str, Counter[str]]) -> str:
     """Render the report from the tallies, which are keyed by family name."""
     total = sum(tallies.values(), Counter[str]())
     names = suite.names
@@ -278,8 +278,7 @@ def render_report(suite: Suite, seed: int, tallies: Mapping[str, Counter[str]]) 
         if suite.finds_lemmas or "lemmas" not in what
     ]
     table = tabulate(rows, ("", *names, "all"), "github", disable_numparse=True)
-    summary = ", ".join(f"{total[what]} {what}" for what in ("specs", "claims proved", REFUTED))
-    return f"{table}\n\nseed {seed}: {summary}\n"
+    return f"{table}\n"
 
 
 REFUTED: Final = "proofs refuted"
@@ -310,7 +309,7 @@ def main(arguments: list[str]) -> int:
     options = parser.parse_args(arguments)
     suite = FOR_ALL if options.for_all else COLLECTIONS if options.collections else MIXED
     tallies = compare_all(options.seed, options.specs, options.kept, suite)
-    sys.stdout.write(render_report(suite, options.seed, tallies))
+    sys.stdout.write(render_report(suite, tallies))
     return 1 if any(each[REFUTED] for each in tallies.values()) else 0
 
 

@@ -117,14 +117,20 @@ def summarise(tally: Counter[str]) -> str:
 
 
 def _write_table(rows: list[ComparisonRow]) -> None:
-    header = "spec", "parameters", "states", "depth", "claims", "violated"
+    header = "spec", "parameters", "states", "depth", "claims", "violated", "temporal"
     cells = sorted(
-        (f"`{row.spec}`", row.parameters, row.distinct, row.depth, row.claims, len(row.violated))
+        (
+            *(f"`{row.spec}`", row.parameters, row.distinct, row.depth, row.claims),
+            *(len(row.violated), "skipped" if row.spec in SAFETY_ONLY else ""),
+        )
         for row in rows
     )
     sys.stdout.write(f"{tabulate(cells, header, 'github', intfmt=',')}\n\n")
-    if skipped := sorted(f"`{row.spec}`" for row in rows if row.spec in SAFETY_ONLY):
-        sys.stdout.write(f"Temporal claims are skipped for {', '.join(skipped)}.\n\n")
+    if skipped := sum(row.spec in SAFETY_ONLY for row in rows):
+        sys.stdout.write(
+            f"Temporal claims are skipped for {skipped} of them,"
+            " which the column `temporal` marks.\n\n"
+        )
 
 
 def _write_tally(title: str, tally: Counter[str]) -> None:

@@ -655,7 +655,8 @@ def write_tallies(group: str, trials: list[Trial]) -> None:
     for size in (SMALL, LARGE, SYMBOLIC):
         if tally := Counter(trial.outcome for trial in trials if trial.size == size):
             summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
-            sys.stdout.write(f"- Of {tally.total()} {group} faults on {size} models: {summary}.\n")
+            faults = f"{tally.total()} {group} {'fault' if tally.total() == 1 else 'faults'}"
+            sys.stdout.write(f"- Of {faults} on {size} models: {summary}.\n")
 
 
 def main(arguments: list[str]) -> int:
@@ -677,7 +678,10 @@ def main(arguments: list[str]) -> int:
         return int(any(x.outcome == "false alarm" or x[1:] == (SMALL, MISSED) for x in trials))
     translation = [trial for trial in trials if trial.fault in TRANSLATION_FAULTS]
     search = [trial for trial in trials if trial.fault in SEARCH_FAULTS]
-    sys.stdout.write(f"\nThe counts in a row are {'/'.join(COUNTS)}.\n\n")
+    sys.stdout.write(
+        "\nA result such as `162/514/7` in the rows gives the distinct states, the generated states"
+        " and the depth.\n\n"
+    )
     write_tallies("translation", translation)
     write_tallies("search", search)
     is_judged = all(trial.outcome in {CAUGHT, MISSED, REJECTED} for trial in trials)

@@ -27,8 +27,7 @@ A printed lemma may need editing, for example if it builds a record whose constr
 keywords or checks its arguments.  It still counts for the proof, with a note, but there is no
 certificate until the user pastes it.
 
-To add a strategy, write a function from `_Problem` to `Attempt | None`, and give it a row in
-`_STRATEGIES`.  Its search belongs in `find/`.
+To infer a new kind of lemma, extend `proofs/find/clause_search/`, and add no strategy here.
 
 Inferred lemmas are pasted into the class in memory, exactly as printed
 (`preparation/added_lemmas.py`).  The final proof is therefore an ordinary one, over a fresh

@@ -19,8 +19,5 @@ The same `--seed` gives the same lemmas, unless a limit on time ends a search.  
 the proof needs are printed.  A user's lemma that is refuted is still reported, and an unproved one
 that no claim needs is named in a note.
 
-No search finds lemmas for a causal past that is sent as a list, or for Paxos with explicit
-messages.  For liveness, the search gives up a claim if an action may still cycle.  It finds no
-lemma about a state inside a loop, and no induction along a ring, a tree or a chain of waiting
-nodes.
+`docs/reference/proofs.md` lists what no search finds.  Keep that list current.
 """

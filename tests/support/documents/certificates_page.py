@@ -20,8 +20,10 @@ from modelcheck.semantics.results.proof import Obligation
 
 _HEADER = """# Proof certificates
 
-`pytest tests/docs/test_certificates_page.py --update-golden` generates this page from docstrings in
-`modelcheck/`. [Proving a claim](../how-to/proofs.md#recheck-the-certificate) has an example."""
+<!-- `pytest tests/docs/test_certificates_page.py --update-golden`
+generates this page from docstrings in `modelcheck/`. -->
+
+[Proving a claim](../how-to/proofs.md#recheck-the-certificate) has an example."""
 _SECTIONS = {
     "## What a certificate shows": [stored],
     "## Rechecking": [recheck_certificate],

@@ -15,8 +15,11 @@ from modelcheck.cli.app import mc_group
 
 _HEAD: Final = """# Commands
 
-This page has the same text as `mc COMMAND --help`. `pytest tests/docs/test_commands.py
---update-golden` generates it. See also the [exit codes](verdicts.md#exit-codes).
+<!-- `pytest tests/docs/test_commands.py --update-golden`
+generates this page from the commands' help. -->
+
+This page has the same text as `mc COMMAND --help`.
+See also the [exit codes](verdicts.md#exit-codes).
 """
 
 

@@ -20,7 +20,8 @@ from support.documents.operations_page import declared_primitives
 _PAGE: Final = """\
 # The compiled subset
 
-`pytest tests/docs/test_compiled_subset.py --update-golden` generates this page from the compiler's tables and tests.
+<!-- `pytest tests/docs/test_compiled_subset.py --update-golden`
+generates this page from the compiler's tables and tests. -->
 
 Use this page to look up one construct. [What compiles](not-compiled.md#what-compiles) explains the usual obstacles.
 Code beyond a limit under "Iteration order" is still compiled while [all its orders agree](not-compiled.md#iteration-order).

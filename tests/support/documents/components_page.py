@@ -14,8 +14,8 @@ from support.documents.docstrings import bullet, definition, members, signature
 
 _HEAD: Final = """# Components
 
-`pytest tests/docs/test_components_page.py --update-golden` generates this page from the docstrings
-of `modelcheck.components`.
+<!-- `pytest tests/docs/test_components_page.py --update-golden`
+generates this page from the docstrings of `modelcheck.components`. -->
 """
 
 _SEE_ALSO: Final = """\

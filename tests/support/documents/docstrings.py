@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import ast
 import inspect
+import re
 import sys
+import textwrap
 from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
@@ -64,8 +66,20 @@ def members(cls: type) -> Iterator[tuple[str, str]]:
             yield name, text
 
 
+def _separate_raises(text: str) -> str:
+    """Return a docstring with its "Raises:" as a paragraph of its own."""
+    return re.sub(r"\s+Raises:", "\n\n**Raises**", text)
+
+
+def _format_signature(text: str) -> str:
+    """Return a signature as inline code, or as a wrapped block if it is long."""
+    lines = textwrap.wrap(text, 88, subsequent_indent="    ")
+    return f"`{text}`" if len(lines) == 1 else "\n".join(["```text", *lines, "```"])
+
+
 def bullet(name: str, text: str) -> str:
     """Return a list item, with later paragraphs indented so that they stay inside it."""
+    text = _separate_raises(text)
     # Without a blank line, MkDocs takes the next item for a part of an indented paragraph.
     end = "\n\n" if "\n\n" in text else "\n"
     return f"- `{name}`: " + text.replace("\n", "\n    ").replace("\n    \n", "\n\n") + end
@@ -76,8 +90,8 @@ def section(subject, level: int = 2) -> str:
     node = definition(subject)
     parts = [f"{'#' * level} `{node.name}`\n"]
     if isinstance(node, ast.FunctionDef):
-        parts.append(f"`{signature(node)}`\n")
-    parts.append(f"{ast.get_docstring(node) or ''}\n")
+        parts.append(f"{_format_signature(signature(node))}\n")
+    parts.append(f"{_separate_raises(ast.get_docstring(node) or '')}\n")
     if isinstance(node, ast.ClassDef):
         parts.append("".join(bullet(*member) for member in members(subject)).rstrip() + "\n")
     return "\n".join(part for part in parts if part.strip())

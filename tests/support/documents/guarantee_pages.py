@@ -105,15 +105,36 @@ def mapping_page() -> str:
     )
 
 
+_ASSUMPTION_EXAMPLES: Final = {
+    "retries": "`event=broadcast message=1`, twice from one sender",
+    "unordered-members": "`process=w1 event=deliver message=2` and `process=w2 event=deliver"
+    " message=1`, in one group and without times",
+    "untested": "`--promises fifo_order`, with only one message",
+    "idle": "`process=w2 event=started` is the only line of `w2`, with `--group 'w*'`",
+    "no-self-delivery": "`process=a event=broadcast message=1`, which only `b` delivers",
+    "skipped-lines": "`event=redeliver message=1`",
+    "cut-lines": '`{"event": "deliver", "mess` at the end of a file',
+    "equal-messages": "`event=broadcast message=ping`, for two different pings",
+    "renaming": "`event=deliver message=2 topic=retry`, where other deliveries keep their topic."
+    "  Or Jepsen's client 2 of five times out, and goes on as client 7",
+    "near-misses": "`already got 7`, with `--deliver 'got {message}'`",
+    "extra-matches": "`got 7 and got 8`, with `--deliver 'got {message}'`",
+    "lists": '`{"event": "deliver", "message": [1, 2]}`',
+}
+
+
 def assumptions_page() -> str:
-    rows = [(f"`{name}`", *allowance) for name, allowance in ALLOWANCES.items()]
+    rows = [
+        (f"`{name}`", _ASSUMPTION_EXAMPLES[name], *allowance)
+        for name, allowance in ALLOWANCES.items()
+    ]
     return _page(
         "What `--allow` accepts",
         "the table `ALLOWANCES`",
         "[`mc classify --strict`](../how-to/classify-logs.md#run-it-in-ci) exits with 14 if a pass"
         " would rest on an assumption.\nIf the assumption is true of your log, name it in"
         " `--allow`. If it is false, allowing it can hide a violation.",
-        _table(("name", "you declare", "or instead"), rows),
+        _table(("name", "example", "you declare", "or instead"), rows),
     )
 
 
@@ -164,5 +185,5 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 
 def _page(title: str, source: str, *blocks: str) -> str:
     command = "pytest tests/docs/test_guarantee_pages.py --update-golden"
-    head = (f"# {title}", f"`{command}` generates this page from {source}.")
+    head = (f"# {title}", f"<!-- `{command}` generates this page from {source}. -->")
     return "\n\n".join(block.strip("\n") for block in (*head, *blocks)) + "\n"

@@ -45,13 +45,15 @@ def _forbid_extra_keys(subschema: Any) -> Any:
 
 _HEAD: Final = """# JSON reports
 
+<!-- `pytest tests/docs/test_schema.py --update-golden`
+generates this page from the schema. -->
+
 `--json` prints one UTF-8 JSON object per line, for each spec or variant. `--report json -o
 run.json` writes the same to a file. Keys may be added in later versions, but are never renamed.
 [modelcheck-1.schema.json](../modelcheck-1.schema.json) describes the format as a
 [JSON Schema](https://json-schema.org).
 
-Keys in *italics* are optional. This page is generated from the schema by
-`pytest tests/docs/test_schema.py --update-golden`.
+Keys in *italics* are optional.
 """
 
 

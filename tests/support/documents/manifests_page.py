@@ -13,8 +13,8 @@ from support.documents.docstrings import section
 
 _HEAD: Final = """# Manifests and the gate
 
-`pytest tests/docs/test_manifests_page.py --update-golden` generates this page from the docstrings
-of `modelcheck/manifests` and `modelcheck/gate`.
+<!-- `pytest tests/docs/test_manifests_page.py --update-golden`
+generates this page from the docstrings of `modelcheck/manifests` and `modelcheck/gate`. -->
 
 A *manifest* records the expected results of a spec and its variants, and `mc gate` checks them.
 To write your first one, see [continuous integration](../how-to/ci.md).

@@ -12,9 +12,11 @@ from support.documents.docstrings import bullet
 
 _INTRODUCTION = """# Common mistakes
 
+<!-- `pytest tests/docs/test_common_mistakes.py --update-golden`
+generates this page from the docstrings in `specs/`. -->
+
 Each entry is a variant in [the library](../reference/protocols.md): a protocol with one mistake.
-`pytest tests/docs/test_common_mistakes.py --update-golden` generates this page from the docstrings
-in `specs/`. To see the counterexample of an entry, check it by name:
+To see the counterexample of an entry, check it by name:
 
 ```sh
 mc check specs/fifo_broadcast.py::WithoutRescan

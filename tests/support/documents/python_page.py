@@ -13,8 +13,8 @@ from support.documents.docstrings import bullet, definition, section, signature
 
 _HEAD: Final = """# Python API and pytest plugin
 
-`pytest tests/docs/test_python_page.py --update-golden` generates this page from the docstrings of
-`modelcheck` and `modelcheck.testing`.
+<!-- `pytest tests/docs/test_python_page.py --update-golden`
+generates this page from the docstrings of `modelcheck` and `modelcheck.testing`. -->
 """
 
 SECTIONS: Final = {

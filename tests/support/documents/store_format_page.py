@@ -17,9 +17,11 @@ from modelcheck.engines.sharded.visited.shard import Shard
 
 _INTRODUCTION = f"""# The store format
 
-This is version {folder.FORMAT_VERSION} of the folder that [`--store`](../how-to/scale.md) writes.
-`pytest tests/docs/test_store_format.py --update-golden` generates this page from the docstrings in
-`modelcheck/engines/sharded`."""
+<!-- `pytest tests/docs/test_store_format.py --update-golden`
+generates this page from the docstrings in `modelcheck/engines/sharded`. -->
+
+This is version {folder.FORMAT_VERSION} of the folder that
+[`--store`](../how-to/scale.md) writes."""
 
 _SECTIONS = {
     "The folder": [folder],

@@ -9,5 +9,5 @@ segment of a list, or that items are members, distinct or sorted.  Others bound 
 
 A lemma may have two premises, or one at a fixed size: a flag, a tag, a label, `p in self.alive`, or
 a comparison of elements.  `x.view == self.view` is a premise if the first name contains the second.
-No lemma relates two messages, counts the items that pass a test, or states Raft's log matching.
+No template relates two messages.  `docs/reference/proofs.md` has the limits that a user meets.
 """
