@@ -210,7 +210,7 @@ drop_option: Final = partial(
     "--drop-dead-messages",
     "drops_dead_messages",
     is_flag=True,
-    help="Find the trace as `mc check --drop-dead-messages` does.",
+    help="Find the trace as `mc check` does with this option.",
 )
 trace_name_option: Final = click.option(
     "--property", "name", metavar="NAME", help="Use the trace of this claim or cover."

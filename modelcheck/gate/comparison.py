@@ -82,7 +82,8 @@ class ActualResult:
     def vacuity_cutoff(self) -> Reason | None:
         """The limit that left `untested` or `vacuous` incomplete in either search, if any."""
         for entry in (*self.result.cut_short, *(self.orbits or self.result).cut_short):
-            if entry.advice in {Advice.VACUITY, Advice.HIDDEN_DEADLOCK} and not self.was_given_up:
+            is_limit = entry.reason is not Reason.DROPPED and not self.was_given_up
+            if entry.advice in {Advice.VACUITY, Advice.HIDDEN_DEADLOCK} and is_limit:
                 return entry.reason or Reason.UNKNOWN
         return None
 

@@ -140,11 +140,11 @@ def test_an_interrupted_call_reports_the_depth_that_it_reached(path, monkeypatch
         run_worker(*arguments)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(bfs, "_LEVELS_PER_CALL", 100)
+    monkeypatch.setattr(bfs, "_LEVELS_PER_CALL", 50)  # within the steps of a first call
     monkeypatch.setattr(bfs._ParallelBFS, "_run_worker", interrupt)  # noqa: SLF001  # as above
     result = native.explore(load_program(path, "Chain"), Options(), native_options())
     assert result.stopped is Reason.INTERRUPTED
-    assert (result.statistics.depth, result.statistics.distinct) == (101, 203)
+    assert (result.statistics.depth, result.statistics.distinct) == (51, 103)
 
 
 def test_a_short_trace_does_not_visit_the_deeper_levels(path, monkeypatch):
