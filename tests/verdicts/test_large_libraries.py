@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 import pytest
+from support.fixtures import ABANDONS_TASKS
 
 from modelcheck.compiler.python_tier import declare
 from modelcheck.host import overrun
@@ -16,7 +17,7 @@ from modelcheck.loader.syntax.parser import read_source
 from modelcheck.loader.syntax.processes import program
 from modelcheck.source.diagnostic import SpecError
 
-pytestmark = pytest.mark.thorough
+pytestmark = [pytest.mark.thorough, *ABANDONS_TASKS]
 
 SPEC = "import library\nfrom modelcheck import Spec\nclass S(Spec):\n    n: bool\n"
 DERIVED = "from base import Base\nclass Derived(Base):\n    pass\n"

@@ -29,6 +29,7 @@ The tests are in `tests/unit/engines/python/tier/audit/test_rejections.py` and
 from __future__ import annotations
 
 import sys
+import warnings
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -526,7 +527,9 @@ class MethodRunner:
             )
 
         locator = self.locator
-        span = locator.raised_at(error) or locator.bisect_line(prepare) or callee.method.span
+        # Each attempt may abandon a coroutine, which would warn when it is collected.
+        with warnings.catch_warnings(action="ignore", category=RuntimeWarning):
+            span = locator.raised_at(error) or locator.bisect_line(prepare) or callee.method.span
         if isinstance(error, errors.UnsavableLocal):
             raise SpecError(InvalidLocal(*error.args, span=span))
         step = callee.describe(binding.labels)
