@@ -40,11 +40,11 @@ from modelcheck.host.resources import tune_runtime
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import Target, prepare_spec
 from modelcheck.runner.speculation import Speculation
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.tier_runtime.structure import PyObject
 
 _T = TypeVar("_T")
 

@@ -43,10 +43,10 @@ from modelcheck.lang.processes import processes_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.spec_file import find_spec_classes, load_spec_file
 from modelcheck.loader.syntax.canonical_iteration import Instrumentation
-from modelcheck.runtime.caches import CacheMonitor
-from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.description import MethodDescription, SpecDescription
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.caches import CacheMonitor
+from modelcheck.tier_runtime.control import StepControl
+from modelcheck.tier_runtime.description import MethodDescription, SpecDescription
+from modelcheck.tier_runtime.structure import PyObject
 
 Guards: TypeAlias = list[Callable[..., object]]
 """The leading guards of an action that have no side effects, and so need no copy."""

@@ -32,9 +32,9 @@ from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.scope import declared_scope
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
 from modelcheck.report.phrases import first_paragraph, values_text
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Limits
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Limits
 
 ROOT: Final = Path(__file__).parents[1]
 PAGE: Final = ROOT / "docs" / "reference" / "protocols.md"

@@ -35,10 +35,10 @@ import plain_bfs
 from modelcheck.engines.options import Options
 from modelcheck.host.resources import tune_runtime
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.interpreter.environment import PRESUMES_VALUES, ComparedValue
-from modelcheck.semantics.results.verdict import Limits
 
 SPECS: Final = Path(__file__).parent.parent / "tests" / "catalogue" / "specs" / "first_try"
 CORPUS: Final = Path(__file__).parent / "specs" / "implementations"

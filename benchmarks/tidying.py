@@ -26,7 +26,7 @@ from modelcheck.cli.main import run
 from modelcheck.host.resources import tune_runtime
 from modelcheck.limits import Deadline
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.semantics.results.verdict import Advice
+from modelcheck.results.verdict import Advice
 
 _TARGET_S: Final = 2.0
 _TARGET_SHARE: Final = 1 / 3

@@ -24,10 +24,10 @@ from modelcheck.ir.values import written_name
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import is_a
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
-from modelcheck.runtime.unordered_list import UnorderedList
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
+from modelcheck.tier_runtime.unordered_list import UnorderedList
 
 _ANY: Final = TypeHint()
 _ATOMS: Final = (int, str, float, NoneType, Enum, Sort, ModuleType, Spec, Component)

@@ -189,14 +189,14 @@ CLASSIFICATION: Final = Renderers(
 
 LOG_CLASSIFICATION: Final = Renderers(
     {
-        "text": "modelcheck.conformance.guarantees.report:log_text",
-        "summary": "modelcheck.conformance.guarantees.report:log_summary",
-        "json": "modelcheck.conformance.guarantees.report:log_json",
-        "html": "modelcheck.conformance.guarantees.report:log_section",
-        "junit": "modelcheck.conformance.guarantees.report:log_junit",
-        "sarif": "modelcheck.conformance.guarantees.report:log_sarif",
-        "github": "modelcheck.conformance.guarantees.report:log_annotations",
-        "markdown": "modelcheck.conformance.guarantees.report:log_markdown",
+        "text": "modelcheck.conformance.classify.report:log_text",
+        "summary": "modelcheck.conformance.classify.report:log_summary",
+        "json": "modelcheck.conformance.classify.report:log_json",
+        "html": "modelcheck.conformance.classify.report:log_section",
+        "junit": "modelcheck.conformance.classify.report:log_junit",
+        "sarif": "modelcheck.conformance.classify.report:log_sarif",
+        "github": "modelcheck.conformance.classify.report:log_annotations",
+        "markdown": "modelcheck.conformance.classify.report:log_markdown",
     },
     no_verdicts=CLASSIFICATION.no_verdicts,
 )

@@ -20,8 +20,8 @@ from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import acknowledge_deadline, cooperating, postpone_deadline
 from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.watchdog import LimitCheck, LimitExceeded, run_with_watchdog
-from modelcheck.semantics.results.slowdown import Slowdown
-from modelcheck.semantics.results.verdict import Advice, Limits, PropertyResult, Reason, Sharding
+from modelcheck.results.slowdown import Slowdown
+from modelcheck.results.verdict import Advice, Limits, PropertyResult, Reason, Sharding
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.frozen import frozen

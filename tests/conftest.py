@@ -60,7 +60,7 @@ _BUDGET_FACTOR: Final = 2.0
 _TRIAL_STEPS: Final = "modelcheck.commands.check.command.TIER_TRIAL_STEPS"
 _SHOWN_TO_USERS: Final = frozenset({"docs", "errors", "golden", "test_sessions.py"})
 _CROSS_CHECK_BUDGETS: Final = (
-    "modelcheck.runner.cross_check._BASE_WORK",
+    "modelcheck.runner.cross_check.comparison._BASE_WORK",
     "modelcheck.proofs.prove.cross_check.comparison._MAX_STEPS",
     "modelcheck.proofs.prove.cross_check.comparison._MAX_WORK",
 )

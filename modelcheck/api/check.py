@@ -76,8 +76,8 @@ def check(
     `ValueError` for an invalid argument, or a class whose source is unavailable.
     """
     from modelcheck.engines import options  # slow to load, as are the next two
+    from modelcheck.results.verdict import Limits
     from modelcheck.runner.request import CheckRequest, Presentation
-    from modelcheck.semantics.results.verdict import Limits
 
     __tracebackhide__ = True  # pytest shows only the error in the spec.
     errors.validate_argument(

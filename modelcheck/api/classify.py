@@ -10,7 +10,7 @@ from modelcheck.api import errors
 from modelcheck.api.child_process import run_in_child
 from modelcheck.api.conform import validate_keys, validate_paths, validate_skew
 from modelcheck.conformance.request import ClassifyRequest, NamedPatterns
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 if TYPE_CHECKING:
     from modelcheck.api.classify_result import ClassifyResult

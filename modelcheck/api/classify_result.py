@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from modelcheck.conformance.guarantees.report import history_name
+from modelcheck.conformance.classify.report import history_name
 from modelcheck.formats import LOG_CLASSIFICATION
 from modelcheck.lang.values import Map
 from modelcheck.report.terminal import RenderOptions
 
 if TYPE_CHECKING:
     from modelcheck.api.conform_result import Form
-    from modelcheck.conformance.guarantees.command import LogClassification
-    from modelcheck.conformance.guarantees.history import History
-    from modelcheck.conformance.guarantees.run import Verdict
+    from modelcheck.conformance.classify.history import History
+    from modelcheck.conformance.classify.result import LogClassification
+    from modelcheck.conformance.classify.run import Verdict
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ from modelcheck.api import errors
 from modelcheck.api.child_process import run_in_child
 from modelcheck.api.spec_source import locate_source
 from modelcheck.conformance.request import ConformRequest, LogKeys, LogOptions
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 if TYPE_CHECKING:
     from modelcheck.api.conform_result import ConformResult

@@ -9,8 +9,8 @@ from typing import Literal, TypeAlias
 from modelcheck.conformance.report import totals_text
 from modelcheck.formats import CONFORMANCE
 from modelcheck.lang.values import Map
-from modelcheck.report.results.conformance import Conformance
 from modelcheck.report.terminal import RenderOptions
+from modelcheck.results.conformance import Conformance
 from modelcheck.runner.exit_status import worst_exit_code
 
 Verdict: TypeAlias = Literal["conforms", "differs", "violated", "empty", "inconclusive"]

@@ -16,7 +16,7 @@ from modelcheck.source.quoting import did_you_mean
 
 if TYPE_CHECKING:
     from modelcheck.ir.claims import ClaimNames
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
 
 _V = TypeVar("_V")
 
@@ -361,8 +361,8 @@ def notebook_frame(document: str, title: str, depth: int) -> str:
 
 def render_report(outcome: Outcome, form: str, names: Collection[str] | None = None) -> str:
     """Render `outcome` as a report file; `names` selects claims and covers."""
-    from modelcheck.report.results.outcome import filter_outcome  # A verdict needs no IR.
     from modelcheck.report.terminal import RenderOptions
+    from modelcheck.results.outcome import filter_outcome  # A verdict needs no IR.
 
     selected = outcome if names is None else filter_outcome(outcome, names)
     max_digits = sys.get_int_max_str_digits()

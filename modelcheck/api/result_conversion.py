@@ -14,11 +14,11 @@ from modelcheck.lang.values import Map
 from modelcheck.report import notes
 from modelcheck.report.explanations.vacuity import vacuity_line
 from modelcheck.report.phrases import unconfirmed_texts
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.slowdown import Slowdown
+from modelcheck.results.vacuity import AtomicCalls, MistypedComparison
 from modelcheck.runner.spec_loading import read_diagnostic_sources
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.slowdown import Slowdown
-from modelcheck.semantics.results.vacuity import AtomicCalls, MistypedComparison
 from modelcheck.semantics.trace import Binding, Event, Trace
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.render import render_diagnostics

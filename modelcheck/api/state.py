@@ -23,9 +23,9 @@ from modelcheck.ir.values import Value as IRValue
 from modelcheck.lang import Map
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines, reasons
 from modelcheck.report.traces.record_display import record_display
+from modelcheck.results import state_analysis
+from modelcheck.results.state_analysis import TraceStatus
 from modelcheck.runner.exit_status import exit_code_for_error
-from modelcheck.semantics.results import state_analysis
-from modelcheck.semantics.results.state_analysis import TraceStatus
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean
 

@@ -13,7 +13,7 @@ from modelcheck.api.result_conversion import to_check_error, to_check_result
 from modelcheck.commands.check.command import check
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.report.errors import NoResult
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.exit_status import exit_code_for_error
 from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import CheckRequest
@@ -81,13 +81,13 @@ def _run_check(request: CheckRequest, log: ProgressLog | None) -> CheckResult | 
 
 def _run_classify(request: ClassifyRequest) -> ClassifyResult:
     from modelcheck.api.classify_result import to_classify_result  # A check needs neither.
-    from modelcheck.conformance.guarantees.command import classify_logs
+    from modelcheck.commands.classify.logs import classify_logs
 
     return to_classify_result(classify_logs(request))
 
 
 def _run_conform(request: ConformRequest) -> ConformResult:
     from modelcheck.api.conform_result import to_conform_result  # A check needs neither.
-    from modelcheck.conformance.command import conform
+    from modelcheck.commands.conform import conform
 
     return to_conform_result(list(conform(request)))

@@ -10,8 +10,8 @@ from modelcheck.cli.output import check_writable, print_note, write_file
 from modelcheck.cli.overwrite_guard import check_safe_to_overwrite
 from modelcheck.commands.check.graph_builder import CannotDrawGraph
 from modelcheck.host.programs import run_program
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.trace_formats.dot import graph_summary, render_state_graph
+from modelcheck.results.outcome import Outcome
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import shell_quote
 

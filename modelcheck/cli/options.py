@@ -28,9 +28,9 @@ from modelcheck.engines.options import (
     max_workers,
 )
 from modelcheck.formats import OUTCOME
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.errors import SymmetryUnsupported
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:

@@ -28,8 +28,8 @@ from modelcheck.source.diagnostic import ConfigError, Diagnostic
 if TYPE_CHECKING:
     from modelcheck.cli.error_handling import Failure
     from modelcheck.report.no_verdict import NoVerdict
-    from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal import RenderOptions
+    from modelcheck.results.outcome import Outcome
     from modelcheck.runner.spec_loading import RejectedSpec
 
 _TEXT_FORMATS: Final = frozenset({"text", "summary"})

@@ -27,10 +27,10 @@ from modelcheck.report.progress import ProgressLine
 from modelcheck.report.terminal import wrap_words
 from modelcheck.report.text import check
 from modelcheck.report.text.result_line import overall_result
+from modelcheck.results.slowdown import Effect
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.progress_log import PythonTierStart, ViolationsFound, show_sharded_progress
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.slowdown import Effect
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.explanation_faults import optional_explanation
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
     from modelcheck.runner.spec_runner import SpecResult
 
 

@@ -19,8 +19,8 @@ from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.processes import processes_of
 from modelcheck.lang.sorts import Sort, element_at
 from modelcheck.logs.events import ANY
-from modelcheck.runner.cross_check import live_state, silenced, spec_file, to_move
-from modelcheck.runner.drivers.cross_check_views import to_plain
+from modelcheck.runner.cross_check.comparison import live_state, silenced, spec_file, to_move
+from modelcheck.runner.cross_check.engine_views import to_plain
 from modelcheck.runner.errors import NoSuchStep, NothingToDebug
 from modelcheck.runner.spec_loading import path_model
 from modelcheck.semantics.trace import Trace, binding_values
@@ -35,10 +35,10 @@ if TYPE_CHECKING:
     from modelcheck.commands.replay.command import LoadedTrace
     from modelcheck.conformance.blame.investigation import Investigation
     from modelcheck.conformance.request import ConformRequest
-    from modelcheck.report.results.conformance import Divergence
+    from modelcheck.results.conformance import Divergence
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.runtime.structure import PyObject
     from modelcheck.semantics.trace import State
+    from modelcheck.tier_runtime.structure import PyObject
 
 
 @frozen
@@ -175,8 +175,8 @@ def prepare_log_breakpoint(request: ConformRequest) -> LogBreakpoint:
     Raises: what `conform` raises; `ConfigError` (MC309) if no event is to blame.
     """
     # The step of a trace needs none of the conformance search, which is slow to load.
+    from modelcheck.commands.conform import faulty_observation, search_until_stalled
     from modelcheck.conformance.blame.investigation import Investigation
-    from modelcheck.conformance.command import faulty_observation, search_until_stalled
     from modelcheck.conformance.explanation import explain
     from modelcheck.conformance.log_loader import LogLoader
     from modelcheck.conformance.search.matching import ObservationError

@@ -23,7 +23,7 @@ def render_stage(spec: PreparedSpec, stage: str) -> str:
         case "llvm":
             return llvm_text(spec)
         case "smt":
-            from modelcheck.proofs.bmc.command import smt_text
+            from modelcheck.commands.bmc import smt_text
             from modelcheck.proofs.prove.preparation.relational_form import form_for_proof
 
             # As `mc prove` encodes it: a history's list of deliveries has no inductive bound.

@@ -9,15 +9,15 @@ from functools import partial
 from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.host.supervisor import keep
 from modelcheck.limits import ProgressObserver
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Method, Result
 from modelcheck.runner import spec_runner
-from modelcheck.runner.cross_check import cross_check
+from modelcheck.runner.cross_check.comparison import cross_check
 from modelcheck.runner.engine_selection import run_simulation
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.spec_loading import PreparedSpec, relevant_lemmas, restarted
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.runner.speculation import unless_announced
-from modelcheck.semantics.results.verdict import Method, Result
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
 

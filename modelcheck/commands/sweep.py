@@ -19,15 +19,15 @@ from modelcheck.loader.parameter_overrides import index_overrides
 from modelcheck.loader.syntax.parser import read_source
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.notes import cross_check_notes, slowdown_notes
-from modelcheck.report.results.outcome import Outcome, OverallVerdict
-from modelcheck.report.results.sweep import Axis, CellVerdict, Point, Sweep, SweepCell
+from modelcheck.results.outcome import Outcome, OverallVerdict
+from modelcheck.results.sweep import Axis, CellVerdict, Point, Sweep, SweepCell
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.engine_selection import preload_engines
 from modelcheck.runner.errors import InvalidSweepRange, NothingToSweep, TooManyCells
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.isolation import stream_outcomes
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import RejectedSpec, resolve_single_target
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 

@@ -28,11 +28,11 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.errors import NoResult
 from modelcheck.report.saved_traces import PLAIN_TRACE_NAME
+from modelcheck.results.analyses import TraceAnalysis
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.errors import TraceNoLongerReproduces
 from modelcheck.runner.histories import explain_claim_result
 from modelcheck.runner.spec_runner import with_blocked_actions
-from modelcheck.semantics.results.analyses import TraceAnalysis
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.traces.why.explainer import explain

@@ -17,7 +17,7 @@ Invariant: an accelerator has the tier's states and steps, or else an evaluation
 the tier searches instead.  `compile_accelerator` names the only states that it may merge.  The
 order analysis must accept the rewritten module, so a use that the rewrites miss leaves the spec
 without an accelerator, and never with a wrong one.  Whoever runs an accelerator must replay each
-trace on the tier (`runner/drivers/tier_replay.py`).
+trace on the tier (`runner/accelerator/tier_replay.py`).
 
 A *step* is an action or `@init`.  The spec's `description` is the tier's analysis of its source.
 
@@ -77,9 +77,9 @@ from modelcheck.ir.traversal import (
 )
 from modelcheck.loader.errors import checks
 from modelcheck.loader.errors.checks import NoAccelerator, UnknownOrder
-from modelcheck.runtime.description import SpecDescription
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN
+from modelcheck.tier_runtime.description import SpecDescription
 
 
 class _RefusalError(SpecError):

@@ -24,8 +24,8 @@ from modelcheck.lang import Map
 from modelcheck.lang.marks import Role
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.loader.syntax.leading_guards import MethodSite, leading_guards, names_in
-from modelcheck.runtime.description import ActionGuards, ArgumentSource
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import ActionGuards, ArgumentSource
+from modelcheck.tier_runtime.structure import PyObject
 
 if TYPE_CHECKING:
     from modelcheck.compiler.pipeline import LoadedSpec

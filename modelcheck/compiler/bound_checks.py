@@ -49,7 +49,7 @@ from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import Field, Refinement, Typed
 from modelcheck.passes.effects import block_effects, read_set, with_epilogue
 from modelcheck.passes.expr_properties import is_total
-from modelcheck.runtime.description import TypeHint
+from modelcheck.tier_runtime.description import TypeHint
 
 _ANY: Final = TypeHint()
 """The hint that admits every value."""

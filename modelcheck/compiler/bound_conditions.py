@@ -33,9 +33,9 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.values import is_tuple
 from modelcheck.lang import Map
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import enumerate_type
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _ANY: Final = TypeHint()
 """The hint that admits every value."""

@@ -13,13 +13,13 @@ from modelcheck.ir.module import Refinement, Typed
 from modelcheck.lang import Spec
 from modelcheck.lang.components import Wiring
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile, Span
+from modelcheck.tier_runtime.searches import Site
 
 if TYPE_CHECKING:
-    from modelcheck.runtime.description import SpecDescription, TypeHint
+    from modelcheck.tier_runtime.description import SpecDescription, TypeHint
 
 
 @frozen

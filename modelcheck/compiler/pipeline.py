@@ -82,9 +82,9 @@ from modelcheck.loader.declarations.rules import (
 )
 from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.searches import Site
 
 
 def lower(

@@ -31,9 +31,9 @@ from modelcheck.loader.errors.checks import hidden_search
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax import canonical_iteration
 from modelcheck.passes.fallible_searches import fallible_loops, order_sources
-from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.searches import Site
 
 
 class _Loop(NamedTuple):

@@ -56,8 +56,8 @@ from modelcheck.ir.traversal import (
 from modelcheck.ir.type_relations import erase_bounds, find_types, is_assignable
 from modelcheck.loader.errors.checks import UnknownOrder
 from modelcheck.passes.effects import block_effects
-from modelcheck.runtime.description import SpecDescription
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.description import SpecDescription
 
 
 class _KeptOrder(NamedTuple):

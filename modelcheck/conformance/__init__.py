@@ -1,8 +1,9 @@
 """`mc conform`: check logs against a spec.
 
 A log becomes chains of partial steps (`logs/events.py`), and a search looks for a trace that
-matches them.
+matches them.  `commands/conform.py` calls these in turn:
 
+    reading/        read log files, and order their entries
     log_loader      read the logs, load the spec at their sizes (`growth`), and map the entries
     dispatch        choose the search
     search/general  the general search, on a `Model`; also for the partial traces of `mc replay`
@@ -12,5 +13,5 @@ matches them.
     blame/          diagnose the blocked events; `explanation` words the result
     verdicts        start from inconclusive; `differs` needs an exhausted search, also at larger
                     sizes if the log may omit elements
-    guarantees/     `mc classify LOG`, which needs no spec and no search
+    classify/       `mc classify LOG`, which needs no spec and no search
 """

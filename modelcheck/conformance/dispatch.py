@@ -12,7 +12,7 @@ from modelcheck.conformance.trail.engine import explained_count, search_in_place
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.limits import Deadline, ProgressObserver
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+from modelcheck.results.verdict import NO_LIMITS, Limits, Reason
 
 
 def decide(

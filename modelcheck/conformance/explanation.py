@@ -15,8 +15,8 @@ from modelcheck.conformance.blame.prober import Attempt, Difference
 from modelcheck.conformance.search.problem import SearchStatus
 from modelcheck.ir.processes import DISABLED_FAULT
 from modelcheck.ir.values import format_value, frame_label
-from modelcheck.report.results.conformance import Blocked, Divergence
-from modelcheck.semantics.results.state_analysis import Cause, FalseGuard
+from modelcheck.results.conformance import Blocked, Divergence
+from modelcheck.results.state_analysis import Cause, FalseGuard
 from modelcheck.source.quoting import escape_controls
 
 _MAX_ALLOWED: Final = 4

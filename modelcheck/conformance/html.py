@@ -28,16 +28,16 @@ from modelcheck.ir.values import Atom, MapValue, Record, Value, make_tuple_value
 from modelcheck.lang.order import class_of, field_names, is_a, member_index
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import LogEvent
+from modelcheck.report.diagrams.lanes import NO_SORT
 from modelcheck.report.html.render import render_template
 from modelcheck.report.html.trace_view import TraceContext, build_trace_view
 from modelcheck.report.html.view_model import CellPosition, StepView, TraceView
-from modelcheck.report.processes.lanes import NO_SORT
-from modelcheck.report.results.conformance import Conformance, Divergence
 from modelcheck.report.terminal import RenderOptions
-from modelcheck.runtime.structure import PyObject
+from modelcheck.results.conformance import Conformance, Divergence
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import SourceFile
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.formatter import ObjectFormatter, elements_of
 
 _MAX_STEPS: Final = 16

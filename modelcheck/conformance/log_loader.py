@@ -8,12 +8,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from modelcheck.conformance import growth
-from modelcheck.conformance.logs.assembly import unpack_independent_keys
-from modelcheck.conformance.logs.files import find_logs, looks_like_a_history, read_logs
-from modelcheck.conformance.logs.ordering import find_time_unit, order_events
-from modelcheck.conformance.logs.pids import reject_shared_pid
 from modelcheck.conformance.mapping import mapper as mappers
 from modelcheck.conformance.mapping.interface import Interface, sequential_interface, spec_interface
+from modelcheck.conformance.reading.assembly import unpack_independent_keys
+from modelcheck.conformance.reading.files import find_logs, looks_like_a_history, read_logs
+from modelcheck.conformance.reading.ordering import find_time_unit, order_events
+from modelcheck.conformance.reading.pids import reject_shared_pid
 from modelcheck.conformance.request import LogOptions
 from modelcheck.conformance.search.problem import Problem
 from modelcheck.conformance.search.sequential_model import SequentialModel

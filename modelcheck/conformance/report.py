@@ -34,7 +34,8 @@ from typing import TYPE_CHECKING, Final, assert_never
 
 from modelcheck.report.json_values import Json
 from modelcheck.report.phrases import count_text
-from modelcheck.report.results.conformance import (
+from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
+from modelcheck.results.conformance import (
     Blocked,
     BrokenClaim,
     Conformance,
@@ -43,7 +44,6 @@ from modelcheck.report.results.conformance import (
     Divergence,
     Skipped,
 )
-from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import Span
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import field
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from modelcheck.conformance.search.problem import Decision, Problem, SearchResul
 from modelcheck.conformance.search.sequential_model import SequentialModel
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.report.phrases import inconclusive_reason_text
-from modelcheck.report.results.conformance import (
+from modelcheck.results.conformance import (
     Blocked,
     BrokenClaim,
     ClaimResults,
@@ -25,8 +25,8 @@ from modelcheck.report.results.conformance import (
     Counts,
     Divergence,
 )
-from modelcheck.semantics.results.state_analysis import Cause
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.state_analysis import Cause
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import escape_controls
 

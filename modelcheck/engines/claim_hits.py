@@ -8,7 +8,7 @@ from typing import Generic, NamedTuple, TypeVar
 
 from modelcheck.engines.options import Options, ShownCovers
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
-from modelcheck.semantics.results import verdict as verdicts
+from modelcheck.results import verdict as verdicts
 from modelcheck.semantics.trace import Binding, CallStack, Trace
 from modelcheck.source.frozen import frozen
 

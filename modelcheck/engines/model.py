@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from modelcheck.engines.claim_hits import ClaimInfo, Hit
     from modelcheck.ir.values import Value
-    from modelcheck.semantics.results.verdict import AssumptionResult
+    from modelcheck.results.verdict import AssumptionResult
     from modelcheck.semantics.trace import CallStack, State, Step
 
 ModelState: TypeAlias = Any

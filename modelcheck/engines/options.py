@@ -7,7 +7,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Any, Final
 
 from modelcheck.host.resources import address_space_bytes, available_bytes, usable_cpus
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result
+from modelcheck.results.verdict import NO_LIMITS, Limits, Result
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:

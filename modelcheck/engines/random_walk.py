@@ -19,8 +19,8 @@ from modelcheck.engines.settlement import Settlement
 from modelcheck.engines.shrinking import Shrinker
 from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.verdict import Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.frozen import frozen
 

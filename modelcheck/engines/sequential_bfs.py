@@ -25,7 +25,7 @@ from modelcheck.limits import (
     Progress,
     stop_reason,
 )
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     ActionCount,
     Method,
     Reason,

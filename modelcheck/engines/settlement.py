@@ -35,8 +35,8 @@ from modelcheck.engines.claim_hits import Hit, HitLog, LocatedHit
 from modelcheck.engines.options import Options
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Inconclusive, Result, Violated
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.verdict import Inconclusive, Result, Violated
 from modelcheck.semantics.trace import Trace
 
 _Location = TypeVar("_Location")

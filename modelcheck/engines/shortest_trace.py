@@ -35,7 +35,7 @@ from modelcheck.engines.replay import validate_trace
 from modelcheck.engines.settlement import with_trace
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import AdviceBudget, Deadline
-from modelcheck.semantics.results.verdict import Advice, Result
+from modelcheck.results.verdict import Advice, Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.frozen import frozen
 

@@ -52,7 +52,7 @@ from modelcheck.ir.traversal import callees_in, walk_function
 from modelcheck.ir.type_relations import nested_types
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, scalars_in
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.semantics.trace import State
 from modelcheck.source.frozen import frozen
 

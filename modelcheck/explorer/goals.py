@@ -14,11 +14,11 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.phrases import count_text, steps_text
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.verdict import Result
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import resolve_claim_names
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen

@@ -24,8 +24,8 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded
 from modelcheck.passes.parameter_tracking import monotonic_positions
 from modelcheck.passes.shift_normalisation import can_normalise
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen

@@ -21,15 +21,15 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import INVARIANT_KINDS, ClaimKind
 from modelcheck.ir.values import Value, format_value
-from modelcheck.report.processes.evidence import fixed_actor
-from modelcheck.runner.histories import may_handle_exceptions
-from modelcheck.runner.spec_loading import PreparedSpec, prepare_again, restarted
-from modelcheck.semantics.results.state_analysis import (
+from modelcheck.report.diagrams.evidence import fixed_actor
+from modelcheck.results.state_analysis import (
     ClaimValue,
     DisabledAction,
     EnabledStep,
     TraceStatus,
 )
+from modelcheck.runner.histories import may_handle_exceptions
+from modelcheck.runner.spec_loading import PreparedSpec, prepare_again, restarted
 from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import Event, Raised, State, Step, Trace
 from modelcheck.source.diagnostic import SpecError

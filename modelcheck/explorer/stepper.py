@@ -11,8 +11,8 @@ from pathlib import Path
 from modelcheck.engines.replay import RejectedStep, replay_trace
 from modelcheck.explorer.position import Position, SteppedModel, format_call, step_key
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.results.state_analysis import EnabledStep
 from modelcheck.runner import spec_loading
-from modelcheck.semantics.results.state_analysis import EnabledStep
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen

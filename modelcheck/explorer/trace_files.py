@@ -23,8 +23,8 @@ from modelcheck.report import saved_traces
 from modelcheck.report.errors import InvalidTraceValue
 from modelcheck.report.json_report import SCHEMA, binding_json, trace_json
 from modelcheck.report.json_values import DecodeError, Json, decode
-from modelcheck.semantics.results.state_analysis import ClaimValue, TraceStatus
-from modelcheck.semantics.results.verdict import LassoLoop, Method, Reason, Violated
+from modelcheck.results.state_analysis import ClaimValue, TraceStatus
+from modelcheck.results.verdict import LassoLoop, Method, Reason, Violated
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode

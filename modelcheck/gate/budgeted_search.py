@@ -42,7 +42,7 @@ from modelcheck.gate.comparison import unexpected_violations, violation_lengths
 from modelcheck.gate.job import Job
 from modelcheck.liveness.early_detection import RESOURCE_LIMITS
 from modelcheck.manifests.manifest import LOOP, Expectation, TraceLength
-from modelcheck.semantics.results.verdict import Reason, Result
+from modelcheck.results.verdict import Reason, Result
 
 _FIRST_BUDGET: Final = 1_000
 _GROWTH: Final = 4

@@ -52,7 +52,7 @@ from modelcheck.source.exit_codes import ExitCode
 if TYPE_CHECKING:
     from modelcheck.gate.job import Job
     from modelcheck.loader.spec_file import LoadedFile
-    from modelcheck.report.results.gate import GateRow
+    from modelcheck.results.gate import GateRow
 
 _ALLOWED_PACKAGES: Final = frozenset({"annotated_types"})
 """Third-party packages that may be imported; the source does not fix their versions."""

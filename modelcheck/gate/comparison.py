@@ -21,15 +21,15 @@ from modelcheck.manifests.manifest import (
 from modelcheck.manifests.parser import DROP_DEAD_MESSAGES
 from modelcheck.manifests.toml_editor import inline_toml
 from modelcheck.report.explanations.vacuity import untested_message, vacuity_line
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.exit_status import required_breaks, spec_status
-from modelcheck.semantics.results.vacuity import (
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.vacuity import (
     AtomicCalls,
     LivenessVacuityCause,
     MistypedComparison,
     RecoveryByFault,
 )
-from modelcheck.semantics.results.verdict import Advice, Holds, Inconclusive, Reason, Result
+from modelcheck.results.verdict import Advice, Holds, Inconclusive, Reason, Result
+from modelcheck.runner.exit_status import required_breaks, spec_status
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen

@@ -21,7 +21,7 @@ from modelcheck.manifests import errors
 from modelcheck.manifests.folder_config import FOLDER_MANIFEST
 from modelcheck.manifests.manifest import ResultKind
 from modelcheck.manifests.parser import DEFAULT_MODEL
-from modelcheck.report.results.gate import GateResult, GateRow
+from modelcheck.results.gate import GateResult, GateRow
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.quoting import escape_controls, quote_names, shell_quote
 

@@ -13,10 +13,10 @@ from modelcheck.gate.job_collection import rejected_row
 from modelcheck.manifests.errors import UnmetExpectation
 from modelcheck.report.notes import cross_check_notes, result_notes
 from modelcheck.report.phrases import first_paragraph
-from modelcheck.report.results.gate import GateRow
+from modelcheck.results.gate import GateRow
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.exit_codes import ExitCode
 
 

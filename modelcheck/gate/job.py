@@ -8,8 +8,8 @@ from typing import Final
 from modelcheck.manifests.manifest import NO_RESOURCES, Expectation, Resources
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.phrases import with_regardless
-from modelcheck.report.results.gate import GateRow
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Result
+from modelcheck.results.gate import GateRow
+from modelcheck.results.verdict import NO_LIMITS, Limits, Result
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen

@@ -31,7 +31,7 @@ from modelcheck.manifests.manifest import (
 )
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.manifests.parser import DEFAULT_MODEL, manifest_path, read_manifest
-from modelcheck.report.results.gate import GateRow, SkippedModel
+from modelcheck.results.gate import GateRow, SkippedModel
 from modelcheck.runner.exit_status import exit_code_for_error, required_breaks
 from modelcheck.runner.isolation import call_isolated
 from modelcheck.runner.spec_loading import (

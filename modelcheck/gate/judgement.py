@@ -49,10 +49,10 @@ from modelcheck.report.notes import (
     result_notes,
 )
 from modelcheck.report.phrases import claim_docstring, first_paragraph, reduction_text
-from modelcheck.report.results.gate import GateRow
-from modelcheck.report.results.outcome import Outcome, filter_outcome
+from modelcheck.results.gate import GateRow
+from modelcheck.results.outcome import Outcome, filter_outcome
+from modelcheck.results.verdict import Limits, Reason, Result
 from modelcheck.runner.spec_loading import PreparedSpec, skipped_base_notes
-from modelcheck.semantics.results.verdict import Limits, Reason, Result
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode

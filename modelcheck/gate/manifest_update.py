@@ -41,7 +41,7 @@ from modelcheck.manifests.errors import IncompleteCheck, UnmetExpectation, Unrea
 from modelcheck.manifests.folder_config import FolderManifest
 from modelcheck.manifests.manifest import Expectation, Manifest, Model, TimeClass
 from modelcheck.manifests.toml_editor import KeyPath, updated_toml
-from modelcheck.report.results.gate import GateRow
+from modelcheck.results.gate import GateRow
 from modelcheck.runner.isolation import call_isolated
 from modelcheck.source.decoding import TomlValue
 from modelcheck.source.diagnostic import ConfigError, SpecError

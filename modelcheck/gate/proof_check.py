@@ -19,8 +19,8 @@ from modelcheck.ir.module import Module
 from modelcheck.manifests.errors import IncompleteCheck, UnmetExpectation
 from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.report.phrases import unchecked_axioms_text
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.quoting import shell_quote
 

@@ -32,10 +32,10 @@ from modelcheck.report.no_verdict import (
     no_verdict_object,
     no_verdict_text,
 )
-from modelcheck.report.results.gate import GateResult, GateRow
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.gate import gate_markdown, gate_text, skipped_models_note
+from modelcheck.results.gate import GateResult, GateRow
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import SourceFile, Span

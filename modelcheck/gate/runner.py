@@ -42,8 +42,16 @@ from modelcheck.loader.import_hooks import precompile_components
 from modelcheck.manifests.errors import IncompleteCheck, ValueMismatch
 from modelcheck.manifests.manifest import NO_RESOURCES, Manifest
 from modelcheck.manifests.parser import read_manifest
-from modelcheck.report.results.gate import GateResult, GateRow
-from modelcheck.report.results.outcome import filter_outcome
+from modelcheck.results.gate import GateResult, GateRow
+from modelcheck.results.outcome import filter_outcome
+from modelcheck.results.verdict import (
+    NO_LIMITS,
+    Limits,
+    Reason,
+    Result,
+    relative_to_constraints,
+    withdraw,
+)
 from modelcheck.runner.engine_selection import (
     native_unavailable_reason,
     preload_engines,
@@ -59,14 +67,6 @@ from modelcheck.runner.spec_loading import (
 from modelcheck.runner.spec_runner import SpecContext, SpecRun, run_on_target
 from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.results.verdict import (
-    NO_LIMITS,
-    Limits,
-    Reason,
-    Result,
-    relative_to_constraints,
-    withdraw,
-)
 from modelcheck.source.diagnostic import ConfigError, Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import quote_names, shell_quote
@@ -207,7 +207,7 @@ def _settle(job: Job, run: SpecRun, result: Result, settled: list[GateRow]) -> N
 
 def _settle_early(job: Job, run: SpecRun, settled: list[GateRow], result: Result) -> None:
     """Settle the unexpected violations of a search that goes on, since Ctrl-C kills a worker."""
-    from modelcheck.runner.cross_check import cross_check  # slow to load
+    from modelcheck.runner.cross_check.comparison import cross_check  # slow to load
 
     expected = job.expected.with_full_names(run.spec.loaded.module.claim_names().resolve)
     if names := [name for name in result.unconfirmed if not expected.allows_violation(name)]:

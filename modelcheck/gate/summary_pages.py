@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from modelcheck.gate.job import Job
     from modelcheck.manifests.folder_config import FolderManifest
-    from modelcheck.report.results.gate import GateRow
+    from modelcheck.results.gate import GateRow
     from modelcheck.source.diagnostic import Diagnostic
 
 

@@ -41,10 +41,10 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
+from modelcheck.results.verdict import Limits, Result, Statistics
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, sharing_fields, with_restarts
 from modelcheck.runner.speculation import with_presumed_copies
-from modelcheck.semantics.results.verdict import Limits, Result, Statistics
 from modelcheck.semantics.saved_references import saves_references
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import quote_names

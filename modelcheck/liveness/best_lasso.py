@@ -19,11 +19,11 @@ from modelcheck.liveness.automata.graph import StateLasso
 from modelcheck.liveness.automata.lasso import StemDag
 from modelcheck.liveness.lasso_finder import LivenessContext, StateGraph, lasso_counterexample
 from modelcheck.liveness.lasso_validation import lasso_violates
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import Violated
+from modelcheck.results.verdict import Violated
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 
 @frozen

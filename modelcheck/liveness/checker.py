@@ -38,9 +38,8 @@ from modelcheck.liveness.lasso_finder import (
 from modelcheck.liveness.lasso_validation import shortest_bad_prefix
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.liveness.vacuity import VacuityCheck, empty_fairness_sets, failed_antecedents
-from modelcheck.semantics.ltl import is_fair, satisfies
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import (
     Advice,
     Completeness,
     Inconclusive,
@@ -51,6 +50,7 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.semantics.ltl import is_fair, satisfies
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

@@ -40,7 +40,7 @@ from modelcheck.limits import (
 )
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.effects import is_trivially_safe
-from modelcheck.semantics.results.verdict import Inconclusive, PropertyResult, Reason
+from modelcheck.results.verdict import Inconclusive, PropertyResult, Reason
 from modelcheck.source.frozen import frozen
 
 _GROWTH: Final = 3

@@ -25,8 +25,8 @@ from modelcheck.limits import PAYING_ADVICE, AdviceBudget
 from modelcheck.liveness.automata.emptiness import EmptinessCheck
 from modelcheck.liveness.automata.graph import FairnessMasks, StateLasso, fairness_masks
 from modelcheck.liveness.automata.lasso import StemDag
+from modelcheck.results.verdict import FairnessWitness, LassoLoop, Spin, Violated
 from modelcheck.semantics.ltl import GroundFormula, atom_holds_at
-from modelcheck.semantics.results.verdict import FairnessWitness, LassoLoop, Spin, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen

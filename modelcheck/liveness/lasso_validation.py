@@ -19,8 +19,8 @@ from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.values import Value
 from modelcheck.liveness.fair_refinement import AbstractFairness, AbstractFairnessClaim
 from modelcheck.liveness.lasso_finder import LivenessContext, lasso_counterexample, trace_through
+from modelcheck.results.verdict import Violated
 from modelcheck.semantics.ltl import Lasso, Position, has_bad_prefix, is_refuted, satisfies
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Binding, Trace, binding_values
 from modelcheck.source.diagnostic import InternalError
 

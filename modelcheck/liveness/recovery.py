@@ -47,8 +47,8 @@ from modelcheck.liveness.checker import PARTIAL_GRAPH_REASONS, leaves_usable_gra
 from modelcheck.liveness.early_detection import overtime_deadline
 from modelcheck.liveness.lasso_finder import trace_through
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.semantics.results.vacuity import NeverRecovered, RecoveryByFault, VacuousPass
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.vacuity import NeverRecovered, RecoveryByFault, VacuousPass
+from modelcheck.results.verdict import (
     Advice,
     Completeness,
     Future,

@@ -7,10 +7,10 @@ from typing import TypeAlias
 
 from modelcheck.engines.options import Options
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.slowdown import Slowdown
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.slowdown import Slowdown
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import Result
 from modelcheck.source.frozen import frozen
 
 

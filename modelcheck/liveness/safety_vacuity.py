@@ -13,13 +13,13 @@ from modelcheck.engines.python.hidden_deadlock import (
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.traversal import free_variables
 from modelcheck.passes.effects import unused_ghosts
-from modelcheck.semantics.results.vacuity import (
+from modelcheck.results.vacuity import (
     MaskedDeadlock,
     NeverFinal,
     UnusedParameter,
     VacuousPass,
 )
-from modelcheck.semantics.results.verdict import Advice, Holds
+from modelcheck.results.verdict import Advice, Holds
 from modelcheck.semantics.trace import Trace
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from modelcheck.ir.module import Claim, Module
     from modelcheck.limits import Deadline
     from modelcheck.passes.coverage_instrumentation import InstrumentedClaims
-    from modelcheck.semantics.results.verdict import PropertyResult, Result
+    from modelcheck.results.verdict import PropertyResult, Result
 
 SAMPLE_SIZE: Final = 10_000
 """The number of states searched for a pair that differs only in ghosts."""

@@ -40,9 +40,9 @@ from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
 from modelcheck.liveness.checker import PARTIAL_GRAPH_REASONS, leaves_usable_graph
 from modelcheck.liveness.lasso_finder import trace_through
 from modelcheck.liveness.recovery import RecoveryGraph, future_of
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import StuckInstance, VacuousPass
-from modelcheck.semantics.results.verdict import Advice, Reason, Result
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.vacuity import StuckInstance, VacuousPass
+from modelcheck.results.verdict import Advice, Reason, Result
 from modelcheck.source.diagnostic import InternalError
 
 

@@ -37,9 +37,9 @@ from modelcheck.ir.temporal import Implies, Temporal
 from modelcheck.liveness.automata.buchi import BuchiAutomaton, negate
 from modelcheck.liveness.lasso_finder import LivenessContext, trace_through
 from modelcheck.passes.temporal_analysis import ANY_BEHAVIOUR, is_safety, premises, reads_state
+from modelcheck.results import vacuity
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.ltl import antecedents
-from modelcheck.semantics.results import vacuity
 from modelcheck.semantics.trace import Trace
 
 _MAX_STEPS: Final = 1000

@@ -50,12 +50,12 @@ from modelcheck.loader.syntax.parsed_module import (
     reads_user_modules,
 )
 from modelcheck.loader.user_modules import component_path, is_component_module, is_in_folder
-from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
 from modelcheck.source.render import render_diagnostics
 from modelcheck.source.span import NO_SPAN, HasLocation, SourceFile, Span, char_column, file_span
+from modelcheck.tier_runtime.module_places import Place, find_place
 
 _UNINTERRUPTIBLE_HINT: Final = (
     "it cannot be interrupted, so its process exits here: remove the blocking call"

@@ -12,8 +12,8 @@ from __future__ import annotations
 import ast
 from typing import NamedTuple
 
-from modelcheck.runtime.module_places import Place
 from modelcheck.source.span import SourceFile
+from modelcheck.tier_runtime.module_places import Place
 
 
 def imports_checker(source: SourceFile) -> bool:

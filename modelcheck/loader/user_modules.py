@@ -15,7 +15,7 @@ from typing import Final
 
 from modelcheck.host.installation import PACKAGE_FOLDER, package_path
 from modelcheck.ir.graph_search import depth_first
-from modelcheck.runtime.module_places import Place, find_place
+from modelcheck.tier_runtime.module_places import Place, find_place
 
 COMPONENT_PACKAGES: Final = ("components", "guarantees")
 """The subpackages with bundled components, which are parsed and executed like user modules."""

@@ -30,7 +30,7 @@ from modelcheck.ir.module import Claim, Module
 from modelcheck.ir.stmt import Break, Continue, For, If, Return, Stmt
 from modelcheck.ir.traversal import Node, has_node, walk
 from modelcheck.passes.effects import may_recurse
-from modelcheck.semantics.results.vacuity import (
+from modelcheck.results.vacuity import (
     ConstantGuard,
     EarlyReturn,
     EmptyDomain,

@@ -14,10 +14,10 @@ from modelcheck.report.json_values import Json
 from modelcheck.report.markdown import code_span, escape, markdown_table
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_object
 from modelcheck.report.phrases import steps_text
-from modelcheck.report.results import classification
-from modelcheck.report.results.classification import GuaranteeVerdict
 from modelcheck.report.sweep import point_text
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_words
+from modelcheck.results import classification
+from modelcheck.results.classification import GuaranteeVerdict
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls
 

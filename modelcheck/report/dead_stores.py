@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
     from modelcheck.source.span import SourceFile
 
 _Names: TypeAlias = frozenset[str]

@@ -14,7 +14,7 @@ from modelcheck.report.explanations.vacuity import vacuity_json, vacuity_trace
 from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_values import Json, encode
 from modelcheck.report.traces.choice_labels import ChoiceLabeler
-from modelcheck.semantics.results import verdict as verdicts
+from modelcheck.results import verdict as verdicts
 from modelcheck.semantics.shifts import cycle_shift
 from modelcheck.source.explanation_faults import optional_explanation
 
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module, Typed
     from modelcheck.ir.processes import Instance
-    from modelcheck.report.results.outcome import ExpectedViolations, Outcome
+    from modelcheck.results.outcome import ExpectedViolations, Outcome
+    from modelcheck.results.proof import AssumptionNecessity
+    from modelcheck.results.state_analysis import DisabledAction
+    from modelcheck.results.vacuity import VacuousPass
+    from modelcheck.results.verdict import Result
     from modelcheck.semantics.loop_activity import Turn, Wait
-    from modelcheck.semantics.results.proof import AssumptionNecessity
-    from modelcheck.semantics.results.state_analysis import DisabledAction
-    from modelcheck.semantics.results.vacuity import VacuousPass
-    from modelcheck.semantics.results.verdict import Result
     from modelcheck.semantics.trace import Binding, CallStack, Event, Raised, State, Step, Trace
 
 SCHEMA = "modelcheck/1"

@@ -7,9 +7,9 @@ from typing import Final
 
 from modelcheck.report import phrases
 from modelcheck.report.notes import STORE_CAVEAT, option_advice
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import LabeledRows
-from modelcheck.semantics.results.verdict import Inconclusive, Method, Reason
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Inconclusive, Method, Reason
 
 _LIMITS: Final = frozenset(
     {Reason.TIME, Reason.MEMORY, Reason.INTERRUPTED, Reason.STATES, Reason.DEPTH}

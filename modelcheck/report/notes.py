@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import SortType
 from modelcheck.report.phrases import count_text
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import Advice, CutShort, Method, Reason
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.results.verdict import Advice, CutShort, Method, Reason
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, format_size, quote_names
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module
     from modelcheck.report.json_values import Json
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.verdict import (
+    from modelcheck.results.outcome import Outcome
+    from modelcheck.results.verdict import (
         BranchCount,
         CrossCheck,
         Disagreement,

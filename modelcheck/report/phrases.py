@@ -9,7 +9,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.ir.types import SortType
 from modelcheck.ir.values import MapValue, Record, Value, format_value
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     DeadMessages,
     Inconclusive,
     Method,
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from modelcheck.ir.stmt import Function
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.proof import Certificate, ClaimProof
+    from modelcheck.results.outcome import Outcome
+    from modelcheck.results.proof import Certificate, ClaimProof
 
 
 NOT_VIOLATED_YET: Final = "not violated in the states before the error"

@@ -12,7 +12,7 @@ from modelcheck.report.text.plain import plain_text, plain_title
 
 if TYPE_CHECKING:
     from modelcheck.report.ci.problems import Problem
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
 
 
 def plain_json(outcome: Outcome) -> str:

@@ -24,8 +24,8 @@ from typing import Final, TypeAlias
 
 from modelcheck.report.phrases import count_text
 from modelcheck.report.terminal import LabeledRows, table_lines
-from modelcheck.semantics.results.profile import PartProfile, Profile
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results.profile import PartProfile, Profile
+from modelcheck.results.verdict import Result
 from modelcheck.source.quoting import escape_controls
 
 _SHORT_ITEMS: Final = 3

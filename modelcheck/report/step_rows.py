@@ -17,7 +17,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.values import Value, format_value
-from modelcheck.report.processes.lanes import NO_SORT
+from modelcheck.report.diagrams.lanes import NO_SORT
 from modelcheck.report.step_table import arrival_text
 from modelcheck.report.traces.events import visible_changes
 from modelcheck.report.traces.state_diff import StateChange, merge_alike
@@ -27,10 +27,10 @@ from modelcheck.source.frozen import frozen
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from modelcheck.report.processes.attribution import Attribution
-    from modelcheck.report.processes.changes import Element
-    from modelcheck.report.processes.interaction import Interaction
-    from modelcheck.report.processes.messages import Message
+    from modelcheck.report.diagrams.attribution import Attribution
+    from modelcheck.report.diagrams.changes import Element
+    from modelcheck.report.diagrams.interaction import Interaction
+    from modelcheck.report.diagrams.messages import Message
 
 MAX_CHANGES: Final = 8
 """After this many changes, a row says how many more there are."""

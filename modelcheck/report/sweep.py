@@ -10,8 +10,8 @@ from modelcheck.report.json_diagnostics import diagnostic_json, json_line
 from modelcheck.report.json_report import SCHEMA
 from modelcheck.report.json_values import Json
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason, no_verdict_object
-from modelcheck.report.results.sweep import CellVerdict, Point, Sweep, SweepCell
 from modelcheck.report.terminal import RenderOptions, Style, table_lines, wrap_words
+from modelcheck.results.sweep import CellVerdict, Point, Sweep, SweepCell
 
 
 def sweep_text(sweep: Sweep, options: RenderOptions) -> str:

@@ -24,9 +24,9 @@ from modelcheck.report.text.counterexamples import (
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.events import event_lines
 from modelcheck.report.traces.record_display import readable_records
+from modelcheck.results.verdict import Violated
 from modelcheck.semantics import truth_explanation
 from modelcheck.semantics.interpreter.environment import EvaluationError
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Step
 from modelcheck.source.quoting import escape_controls
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Typed
     from modelcheck.report.json_values import Json
-    from modelcheck.semantics.results.analyses import PointOfNoReturn, StarvedAction, TraceAnalysis
+    from modelcheck.results.analyses import PointOfNoReturn, StarvedAction, TraceAnalysis
     from modelcheck.source.span import SourceFile
 
 

@@ -21,11 +21,8 @@ from modelcheck.limits import (
     ProgressObserver,
     stop_reason,
 )
-from modelcheck.runner.errors import NoNativeEngine
-from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
-from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.results.verdict import (
     Advice,
     Inconclusive,
     PropertyResult,
@@ -33,6 +30,9 @@ from modelcheck.semantics.results.verdict import (
     Result,
     with_earlier_violations,
 )
+from modelcheck.runner.errors import NoNativeEngine
+from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
+from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 
 if TYPE_CHECKING:
@@ -98,7 +98,7 @@ def search_and_cross_check(
             result = _with_unchecked_stuck(result, options)
         if budget == 0:
             return result
-        from modelcheck.runner.cross_check import cross_check  # not needed before
+        from modelcheck.runner.cross_check.comparison import cross_check  # not needed before
 
         limits = options.limits.remaining_after(time.monotonic() - start)
         searched = next(iter(searches), None)  # later ones are about single claims
@@ -243,7 +243,7 @@ def llvm_text(spec: PreparedSpec) -> str:
 def preload_engines() -> None:
     """Import the engines and LLVM once, so that forked children need not; it starts no thread."""
     import_module("modelcheck.runner.drivers.python")
-    import_module("modelcheck.runner.cross_check")
+    import_module("modelcheck.runner.cross_check.comparison")
     import_module("modelcheck.runner.dead_code.finder")
     if native_unavailable_reason() is None:
         import_module("modelcheck.runner.drivers.native")
@@ -292,13 +292,13 @@ def _select_engine_and_search(
         (None, ()) if options.needs_fairness else find_accelerator(spec, engine_options)
     )
     if accelerator:
-        from modelcheck.runner.tier_trial import try_tier  # seldom needed
+        from modelcheck.runner.accelerator.tier_trial import try_tier  # seldom needed
 
         if options.tier_trial_steps and (
             found := try_tier(spec, accelerator, remaining(), engine_options)
         ):
             return found
-        from modelcheck.runner.accelerated_search import search_accelerated  # loads LLVM
+        from modelcheck.runner.accelerator.search import search_accelerated  # loads LLVM
 
         def on_tier(own: Options) -> Result:
             if engine_options.is_compressed:  # Even packed states have filled the memory.

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from modelcheck.report.results.outcome import ExpectedViolations, OverallVerdict
-from modelcheck.semantics.results.verdict import Inconclusive, Method, Reason, Result
+from modelcheck.results.outcome import ExpectedViolations, OverallVerdict
+from modelcheck.results.verdict import Inconclusive, Method, Reason, Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 

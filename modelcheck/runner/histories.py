@@ -15,7 +15,7 @@ from modelcheck.compiler.histories import event_methods
 from modelcheck.lang.marks import Role
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline
 from modelcheck.loader.declarations.classes import marks_of
-from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result, Violated
+from modelcheck.results.verdict import Limits, PropertyResult, Result, Violated
 from modelcheck.source.explanation_faults import optional_explanation
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from modelcheck.source.frozen import frozen
 if TYPE_CHECKING:
     from modelcheck.compiler.pipeline import LoadedSpec
     from modelcheck.manifests.parameters import RawParameters
-    from modelcheck.runtime.description import ObjectDescription
+    from modelcheck.tier_runtime.description import ObjectDescription
 
 _PACKAGE: Final = "modelcheck.guarantees."
 

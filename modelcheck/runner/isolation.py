@@ -19,17 +19,17 @@ from modelcheck.host.supervisor import (
     stream_from_child,
 )
 from modelcheck.report.errors import crash_diagnostic
-from modelcheck.report.results.outcome import Outcome, Timings
-from modelcheck.runner.exit_status import InconclusiveError, spec_status
-from modelcheck.runner.side_by_side import run_ahead
-from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import Outcome, Timings
+from modelcheck.results.verdict import (
     Inconclusive,
     Method,
     Reason,
     Result,
     with_earlier_violations,
 )
+from modelcheck.runner.exit_status import InconclusiveError, spec_status
+from modelcheck.runner.side_by_side import run_ahead
+from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.exit_codes import ExitCode
 

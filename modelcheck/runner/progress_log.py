@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from modelcheck.limits import ProgressObserver
+    from modelcheck.results.verdict import Sharding
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.semantics.results.verdict import Sharding
     from modelcheck.source.diagnostic import Diagnostic
 
 

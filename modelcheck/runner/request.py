@@ -8,7 +8,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.engines.options import DEFAULT_ENGINE_OPTIONS, EngineOptions, Options, SearchFlags
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits
+from modelcheck.results.verdict import NO_LIMITS, Limits
 from modelcheck.source.frozen import frozen
 
 HUNT_SECONDS: Final = 60.0

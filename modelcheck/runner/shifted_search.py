@@ -22,7 +22,7 @@ from modelcheck.liveness.checker import (
 from modelcheck.liveness.result import LivenessResult, merge_results
 from modelcheck.passes.parameter_tracking import Untrackable, monotonic_positions
 from modelcheck.passes.shift_normalisation import can_normalise
-from modelcheck.semantics.results.verdict import Reason, Result
+from modelcheck.results.verdict import Reason, Result
 from modelcheck.traces.shifted_traces import NormalisedProgram
 
 _UNSHIFTED_NOTE: Final = (

@@ -25,10 +25,10 @@ from modelcheck.lang.sorts import Sort
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline
 from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.report.traces.projection import InvalidShow, split_show
+from modelcheck.results.verdict import Result
 from modelcheck.runner.histories import EXPLANATION_LIMITS
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.trace_probes import state_copier
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import did_you_mean, escape_controls, quote_names
@@ -36,7 +36,7 @@ from modelcheck.traces.debugger_setup import DebugCall, prepare_state
 from modelcheck.traces.formatter import ObjectFormatter
 
 if TYPE_CHECKING:
-    from modelcheck.runtime.structure import PyObject
+    from modelcheck.tier_runtime.structure import PyObject
 
 _T = TypeVar("_T")
 

@@ -51,8 +51,8 @@ from modelcheck.source.span import SourceFile, Span
 
 if TYPE_CHECKING:
     from modelcheck.engines.python.paths.model import PathModel
-    from modelcheck.runtime.description import ActionGuards, SpecDescription
     from modelcheck.semantics.trace import State
+    from modelcheck.tier_runtime.description import ActionGuards, SpecDescription
 
 _T = TypeVar("_T")
 

@@ -22,7 +22,10 @@ from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.loader.syntax.line_probes import restoring_probes
 from modelcheck.loader.syntax.parser import reporting_deep_nesting
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.report.results.outcome import Outcome, Timings
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.outcome import Outcome, Timings
+from modelcheck.results.vacuity import AtomicCalls, MistypedComparison, VacuousPass
+from modelcheck.results.verdict import Result
 from modelcheck.runner import spec_loading
 from modelcheck.runner.errors import TimeoutBeforeLoad, UnknownConstraint, UnknownProperty
 from modelcheck.runner.exit_status import InconclusiveError, spec_status
@@ -31,9 +34,6 @@ from modelcheck.runner.isolation import keeps_outcome, stream_all_outcomes
 from modelcheck.runner.request import SpecRequest
 from modelcheck.runner.side_by_side import in_order
 from modelcheck.runner.spec_loading import PreparedSpec, RejectedSpec, prepare_spec
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import AtomicCalls, MistypedComparison, VacuousPass
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.explanation_faults import collecting_internal_errors, optional_explanation
 from modelcheck.source.frozen import frozen
@@ -401,7 +401,7 @@ def violation_keeper(spec: PreparedSpec, budget: int | None) -> Callable[[Result
     """
 
     def send_to_supervisor(result: Result) -> None:
-        from modelcheck.runner.cross_check import cross_check  # not needed before
+        from modelcheck.runner.cross_check.comparison import cross_check  # not needed before
 
         if budget != 0 and result.violations:
             result = cross_check(spec, result, verdicts.NO_LIMITS, is_provisional=True)

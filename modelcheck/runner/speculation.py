@@ -70,6 +70,7 @@ from modelcheck.limits import Deadline, Progress, ProgressObserver
 from modelcheck.loader.errors.expressions import caught_in_process
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.manifests.parameters import RawParameters
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
 from modelcheck.runner.spec_loading import (
@@ -92,7 +93,6 @@ from modelcheck.semantics.interpreter.environment import (
     UntestedOrder,
 )
 from modelcheck.semantics.interpreter.transition_system import all_hold, reachable_steps
-from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import SpecError
 
 _T = TypeVar("_T")

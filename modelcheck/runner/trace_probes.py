@@ -15,16 +15,16 @@ from modelcheck.engines.replay import replay_transitions
 from modelcheck.ir.values import Record, format_value
 from modelcheck.report.traces.record_display import record_display
 from modelcheck.runner.spec_loading import PreparedSpec, path_model
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.quoting import escape_controls
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.debugger_setup import DebugCall, prepare_claim, prepare_state
 from modelcheck.traces.false_guards import explain_claim_call, parse_file
 from modelcheck.traces.formatter import ObjectFormatter
 
 if TYPE_CHECKING:
     from modelcheck.engines.model import Transition
-    from modelcheck.semantics.results.state_analysis import Clause
-    from modelcheck.semantics.results.verdict import Violated
+    from modelcheck.results.state_analysis import Clause
+    from modelcheck.results.verdict import Violated
     from modelcheck.semantics.trace import Trace
 
 StateCopier: TypeAlias = Callable[[int], DebugCall]

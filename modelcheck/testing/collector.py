@@ -33,8 +33,8 @@ from modelcheck.loader.parameter_overrides import format_override
 from modelcheck.loader.syntax.base_classes import BaseClassResolver, Classification
 from modelcheck.loader.syntax.outline import spec_outlines
 from modelcheck.loader.syntax.parser import parse, read_source
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.quoting import did_you_mean
 

@@ -15,10 +15,11 @@ from uuid import UUID
 from modelcheck.api.classify_result import ClassifyResult, to_classify_result
 from modelcheck.api.errors import has_type, normalise_names, validate_argument, validate_flags
 from modelcheck.api.result_conversion import to_check_error
-from modelcheck.conformance.guarantees.command import LogClassification, classify_files
-from modelcheck.conformance.guarantees.errors import RepeatedBroadcast
-from modelcheck.conformance.guarantees.extraction import Extractor
-from modelcheck.conformance.guarantees.report import log_summary, log_text
+from modelcheck.commands.classify.logs import classify_files
+from modelcheck.conformance.classify.errors import RepeatedBroadcast
+from modelcheck.conformance.classify.extraction import Extractor
+from modelcheck.conformance.classify.report import log_summary, log_text
+from modelcheck.conformance.classify.result import LogClassification
 from modelcheck.conformance.request import ClassifyRequest, NamedPatterns
 from modelcheck.logs.entries import (
     Entry,

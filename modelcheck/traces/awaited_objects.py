@@ -21,9 +21,9 @@ from typing import Final, NamedTuple, TypeAlias
 from modelcheck.ir.module import Module
 from modelcheck.ir.values import format_value
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.state_analysis import Awaited, Holder
+from modelcheck.results.state_analysis import Awaited, Holder
 from modelcheck.semantics.trace import Step
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.debugger_setup import DebugCall
 from modelcheck.traces.formatter import ObjectFormatter
 

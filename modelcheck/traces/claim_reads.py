@@ -11,7 +11,7 @@ from types import CodeType, FrameType
 
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.traces.debugger_setup import DebugCall, prepare_claim
 
 

@@ -25,10 +25,10 @@ from modelcheck.ir.values import Value
 from modelcheck.lang.import_scope import import_scope
 from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
-from modelcheck.runtime.profilers import restore_profiler
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.profilers import restore_profiler
+from modelcheck.tier_runtime.structure import PyObject
 
 
 @frozen

@@ -27,12 +27,12 @@ from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.logs.events import ANY
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.state_analysis import Awaited, Clause, DisabledAction, FalseGuard
-from modelcheck.semantics.results.verdict import LassoLoop
+from modelcheck.results.state_analysis import Awaited, Clause, DisabledAction, FalseGuard
+from modelcheck.results.verdict import LassoLoop
 from modelcheck.semantics.threads import Threads
 from modelcheck.semantics.trace import Binding, State, Step, Trace, format_binding
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces import false_guards
 from modelcheck.traces.awaited_objects import describe_awaited
 from modelcheck.traces.debugger_setup import DebugCall, prepare_steps

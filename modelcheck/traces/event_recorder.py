@@ -21,8 +21,8 @@ from modelcheck.ir.traversal import direct_callees
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value, sorted_canonically
 from modelcheck.lang.lazy_annotations import signature_of
-from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.semantics.trace import Event, Step, Trace
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject
 from modelcheck.traces.debugger_setup import DebugCall, prepare_steps
 
 _CALL_GUARANTEES: Final = ("linearizable", "sequentially_consistent")

@@ -1,8 +1,8 @@
 """Record the exceptions that the steps of a trace raise and catch, by running them again.
 
-The hooks of `runtime/failed_guards.py` report each handler that takes an exception.  In a process,
-a `raise` or a `throw` may be a jump without an exception.  That leaves a `RaiseNote` at each `try`
-that it reaches, and the last one has the handler.
+The hooks of `tier_runtime/failed_guards.py` report each handler that takes an exception.  In a
+process, a `raise` or a `throw` may be a jump without an exception.  That leaves a `RaiseNote` at
+each `try` that it reaches, and the last one has the handler.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.engines.replay import RejectedStep, replay_trace
-from modelcheck.runtime.failed_guards import CodeLine, RaiseNote, exception_observer
 from modelcheck.semantics.trace import Raised, Step, Trace
+from modelcheck.tier_runtime.failed_guards import CodeLine, RaiseNote, exception_observer
 from modelcheck.traces.debugger_setup import DebugCall, prepare_steps
 from modelcheck.traces.disabled_actions import display_path
 from modelcheck.traces.formatter import ObjectFormatter

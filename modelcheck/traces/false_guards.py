@@ -28,16 +28,16 @@ from modelcheck.lang.intrinsics import Disabled, require
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.lang.order import in_order, place_of
 from modelcheck.logs.events import ANY, matches
-from modelcheck.runtime.profilers import profiling
-from modelcheck.runtime.searches import Search
-from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
+from modelcheck.results.state_analysis import Clause, FalseGuard
 from modelcheck.source.quoting import escape_controls
 from modelcheck.source.span import SourceFile, is_generated, origin_of, text_at
+from modelcheck.tier_runtime.profilers import profiling
+from modelcheck.tier_runtime.searches import Search
 
 if TYPE_CHECKING:
     from types import CodeType, FrameType, TracebackType
 
-    from modelcheck.runtime.structure import PyObject
+    from modelcheck.tier_runtime.structure import PyObject
     from modelcheck.traces.formatter import ObjectFormatter
 
 

@@ -15,8 +15,8 @@ from modelcheck.engines.python.value_conversion import Labelled
 from modelcheck.ir.values import Atom, Record, format_value
 from modelcheck.lang.order import class_of, field_names, is_a, place_of
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.quoting import escape_controls, string_literal
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_ITEMS: Final = 6
 _MAX_CHARACTERS: Final = 60

@@ -46,8 +46,8 @@ from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.transition_system import StepTarget
 from modelcheck.host.cache import Cache
 from modelcheck.limits import AdviceBudget
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_SUCCESSORS: Final = 1 << 14
 """A state with more successors is expanded by the Python engine."""

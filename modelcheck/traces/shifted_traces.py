@@ -24,9 +24,8 @@ from modelcheck.passes.parameter_tracking import (
     track_parameter,
 )
 from modelcheck.passes.shift_normalisation import normalise_shifts, shift_fields
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.analyses import TraceAnalysis
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.analyses import TraceAnalysis
+from modelcheck.results.verdict import (
     Future,
     LassoLoop,
     RefinementViolation,
@@ -37,6 +36,7 @@ from modelcheck.semantics.shifts import binding_sorts, cycle_shift, shift_bindin
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 _T = TypeVar("_T")
 _Base = dict["MonotonicSort", int]

@@ -49,10 +49,10 @@ from modelcheck.proofs.every_size.solving import induction
 from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Limits, Result, Violated
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Limits, Result, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 MAX_STATES: Final = 500

@@ -9,6 +9,7 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.commands.check.command import check
+from modelcheck.commands.export import ExportRequest, export_specs
 from modelcheck.commands.prove import command
 from modelcheck.engines.options import EngineOptions
 from modelcheck.limits import CancelledError
@@ -16,11 +17,10 @@ from modelcheck.proofs.find.state_sampling import walk_states
 from modelcheck.proofs.prove.attempt import ProofTask
 from modelcheck.proofs.prove.preparation.smt_encoding import encode_within
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.request import CheckRequest, ignore_note
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.tla import fair_arguments
-from modelcheck.tla.command import ExportRequest, export_specs
 
 pytestmark = pytest.mark.thorough
 

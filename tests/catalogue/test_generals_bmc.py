@@ -13,9 +13,9 @@ import pytest
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import SearchFlags
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Holds, Violated
 
 pytestmark = pytest.mark.thorough
 

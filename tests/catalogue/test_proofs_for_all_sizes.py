@@ -16,7 +16,8 @@ from modelcheck.commands.prove.command import prove_all
 from modelcheck.proofs.prove.explicit.counterexamples import confirm_violation, instantiate_spec
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Completeness, Holds, Method, Violated
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
     load_target,
@@ -24,7 +25,6 @@ from modelcheck.runner.spec_loading import (
     prepare_spec,
     resolve_single_target,
 )
-from modelcheck.semantics.results.verdict import Completeness, Holds, Method, Violated
 
 pytestmark = pytest.mark.thorough
 

@@ -17,9 +17,9 @@ from modelcheck.compiler.pipeline import LoadedSpec
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.engines.options import OptLevel
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Violated
 
 pytestmark = pytest.mark.thorough
 

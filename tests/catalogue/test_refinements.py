@@ -10,9 +10,9 @@ from support.engines import load_program
 from modelcheck.engines.options import EngineOptions
 from modelcheck.host.cache import Cache
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.results.verdict import Completeness, Holds, Method
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
-from modelcheck.semantics.results.verdict import Completeness, Holds, Method
 
 pytestmark = pytest.mark.thorough
 

@@ -12,8 +12,8 @@ from support.documents.json_schema import schema_errors
 
 from modelcheck import CheckError, classify
 from modelcheck.cli.main import run
-from modelcheck.conformance.guarantees.broadcast import judge_broadcast
-from modelcheck.conformance.guarantees.run import Event, Run
+from modelcheck.conformance.classify.broadcast import judge_broadcast
+from modelcheck.conformance.classify.run import Event, Run
 from modelcheck.formats import LOG_CLASSIFICATION
 
 Capture = pytest.CaptureFixture[str]

@@ -13,8 +13,8 @@ from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
 from modelcheck.cli.main import run
-from modelcheck.conformance.guarantees import consumers, diagnosis, extraction
-from modelcheck.conformance.logs import match_checks, prefixes
+from modelcheck.conformance.classify import consumers, diagnosis, extraction
+from modelcheck.conformance.reading import match_checks, prefixes
 
 WORD_LISTS = {
     match_checks: "_NEGATION _FAILURE _REPETITION _DISMISSAL",

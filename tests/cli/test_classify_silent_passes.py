@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.fixtures import Mc, Write
 
-from modelcheck.conformance.guarantees.command import classify_logs
+from modelcheck.commands.classify.logs import classify_logs
 from modelcheck.conformance.request import ClassifyRequest
 
 if TYPE_CHECKING:

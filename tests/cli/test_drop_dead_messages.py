@@ -16,7 +16,7 @@ from support.documents.json_schema import schema_errors
 from modelcheck import check
 from modelcheck.cli.main import run
 from modelcheck.commands.check import command, restart
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 SPEC = """\
 from modelcheck import *

@@ -15,7 +15,7 @@ from modelcheck.commands.check import history_notes
 from modelcheck.commands.check.command import check
 from modelcheck.compiler.lowering.declarations import spec_class
 from modelcheck.engines.options import Engine, EngineOptions
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 
 # One log for all.  Message i is from SENDERS[i]; process 1 may crash, and restart if RESTARTS.

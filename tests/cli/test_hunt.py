@@ -14,8 +14,8 @@ from modelcheck.cli.main import run
 from modelcheck.cli.options import CHECK_FORMATS
 from modelcheck.commands.check import hunt_watch
 from modelcheck.limits import CancelledError, Deadline, MemoryLimitExceeded, TimeLimitExceeded
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.hunt.driver import Hunt
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
 
 SPEC = '''"""A rollout that any flap undoes."""

@@ -119,7 +119,7 @@ def test_a_long_elif_chain_is_refused_at_its_deepest_line(write_spec, capsys):
 
 @pytest.mark.parametrize(
     ("command", "function"),
-    [("bmc", "proofs.bmc.command.normalise"), ("dump", "ir.printer.document.render_flat")],
+    [("bmc", "commands.bmc.normalise"), ("dump", "ir.printer.document.render_flat")],
 )
 def test_a_later_pass_that_runs_out_of_stack_is_not_an_internal_error(
     write_spec, capsys, monkeypatch, command, function

@@ -11,7 +11,7 @@ from support.first_search import prover_alone  # noqa: F401  # an autouse fixtur
 from support.fixtures import Mc, Write
 from support.oracles.tlc import NoVerdictError, needs_tlc, run_tlc
 
-from modelcheck.semantics.results.verdict import Holds
+from modelcheck.results.verdict import Holds
 
 pytestmark = pytest.mark.thorough
 

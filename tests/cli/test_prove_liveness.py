@@ -19,9 +19,9 @@ from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingC
 from modelcheck.proofs.prove.stored.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.proof import LivenessHints
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
-from modelcheck.semantics.results.proof import LivenessHints
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support.documents.json_schema import schema_errors
 
-from modelcheck.conformance.logs import files
+from modelcheck.conformance.reading import files
 from modelcheck.limits import TimeLimitExceeded
 
 FIFO = "classify logs --senders shop --promises fifo_order"

@@ -20,9 +20,9 @@ from modelcheck.engines.sharded.coordinator import Coordinator
 from modelcheck.host import overrun
 from modelcheck.host.supervisor import call_in_child
 from modelcheck.limits import TimeLimitExceeded
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.drivers import native_search
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.verdict import Reason
 
 SPEC = """\
 from modelcheck import *

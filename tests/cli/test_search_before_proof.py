@@ -13,7 +13,7 @@ from modelcheck.engines.options import Engine
 from modelcheck.proofs.every_size.solving.induction import InductionProver
 from modelcheck.proofs.one_size.induction.k_induction import Proved
 from modelcheck.proofs.prove.explicit import counterexamples
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 SPEC = """\
 from typing import Final

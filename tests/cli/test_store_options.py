@@ -18,10 +18,10 @@ from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.host.supervisor import Child
 from modelcheck.limits import Progress
 from modelcheck.manifests.manifest import Resources
+from modelcheck.results.verdict import Sharding
 from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Sharding
 
 
 @pytest.fixture(autouse=True)

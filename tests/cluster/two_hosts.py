@@ -32,8 +32,8 @@ from modelcheck.engines.sharded.messages import NodeConfig
 from modelcheck.engines.sharded.node import Node
 from modelcheck.engines.sharded.ray import ray_cluster
 from modelcheck.limits import Limits
+from modelcheck.results.verdict import Inconclusive, Reason
 from modelcheck.runner.drivers.native import explore
-from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 SPECS = Path(__file__).parents[2] / "specs"

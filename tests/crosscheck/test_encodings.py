@@ -20,10 +20,10 @@ from modelcheck.proofs.one_size.encoding.encoder import _Encoder
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.integers import BitVectorEncoding, UnboundedIntEncoding
 from modelcheck.proofs.smt.terms import conj, z3
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.text.result_line import overall_result
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import CrossCheck, Holds, Limits, Reason, Violated
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import CrossCheck, Holds, Limits, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
 
 HEAD: Final = """\

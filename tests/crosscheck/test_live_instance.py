@@ -16,9 +16,9 @@ from modelcheck.crosscheck.instance import LiveModule
 from modelcheck.crosscheck.lockstep import CrossChecker
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.limits import TimeLimitExceeded
-from modelcheck.runner.drivers.cross_check_views import CodeView
+from modelcheck.results.verdict import Holds, Reason, Violated
+from modelcheck.runner.cross_check.engine_views import CodeView
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Holds, Reason, Violated
 
 SPECS = Path(__file__).parent / "specs"
 HEADER = """
@@ -321,7 +321,9 @@ def test_unusual_python_raises_no_alarm(path):
 
 @pytest.mark.thorough
 def test_a_long_search_earns_a_larger_sample_if_its_states_are_wide(run, monkeypatch):
-    monkeypatch.setattr("modelcheck.runner.cross_check._STEPS_PER_EXTRA_CALL", {"native": 1})
+    monkeypatch.setattr(
+        "modelcheck.runner.cross_check.comparison._STEPS_PER_EXTRA_CALL", {"native": 1}
+    )
 
     def steps(bits):
         fields = "".join(f"{name}: int = {(1 << bits) - 1}\n" for name in "abcdefgh")

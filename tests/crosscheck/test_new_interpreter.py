@@ -14,7 +14,7 @@ from textwrap import dedent, indent
 import pytest
 
 from modelcheck.limits import TimeLimitExceeded
-from modelcheck.runner.new_interpreter import replay
+from modelcheck.runner.cross_check.new_interpreter import replay
 
 IMPORTS = """\
 from collections import Counter

@@ -11,7 +11,7 @@ from support.documents.json_schema import schema_errors
 from modelcheck.cli.main import run
 from modelcheck.compiler.lowering.statements import assignments
 from modelcheck.engines.python.tier.system import PythonTierSystem
-from modelcheck.runner.drivers.cross_check_views import CodeView, EngineView
+from modelcheck.runner.cross_check.engine_views import CodeView, EngineView
 
 GROUP = Path(__file__).parent / "specs/accelerated_group.py"
 CASES = Path(__file__).parents[1] / "verdicts/cases"

@@ -15,7 +15,7 @@ import pytest
 
 from modelcheck.crosscheck.instance import LiveModule, Move
 from modelcheck.loader.syntax.processes import expansion
-from modelcheck.runner.cross_check import spec_file
+from modelcheck.runner.cross_check.comparison import spec_file
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.span import GENERATED_COLUMN
 

@@ -13,7 +13,7 @@ from support.documents.json_schema import schema_errors
 from modelcheck import check, limits
 from modelcheck.crosscheck import sampling
 from modelcheck.crosscheck.interface import Verdicts
-from modelcheck.runner import cross_check
+from modelcheck.runner.cross_check import comparison as cross_check
 
 HEADER = """
 from modelcheck.lang import *

@@ -14,9 +14,9 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.compiler import tiers
 from modelcheck.engines.options import Options
+from modelcheck.results.verdict import Limits, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Limits, Violated
 from modelcheck.source.diagnostic import ModelcheckError
 
 PAGES = Path(__file__).parents[2] / "docs" / "errors"

@@ -10,7 +10,7 @@ from random import Random
 
 from support.oracles.naive_conformance import StateGraph
 
-from modelcheck.conformance.logs.ordering import order_events
+from modelcheck.conformance.reading.ordering import order_events
 from modelcheck.conformance.search.problem import Problem
 from modelcheck.engines.model import ModelState, StepError, Transition
 from modelcheck.logs.entries import Call, CallStatus, Entry

@@ -29,8 +29,8 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.liveness.lasso_validation import lasso_violates
+from modelcheck.results.verdict import Limits, PropertyResult, Result, Violated
 from modelcheck.runner.drivers.python import explore
-from modelcheck.semantics.results.verdict import Limits, PropertyResult, Result, Violated
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import SpecError
 

@@ -20,9 +20,9 @@ from modelcheck.report.no_verdict import (
     no_verdict_json,
     no_verdict_text,
 )
-from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.terminal import ANSI_ESCAPES, RenderOptions, Style, ansi_color
 from modelcheck.report.text.gate import gate_markdown, gate_text
+from modelcheck.results.gate import GateResult, GateRow
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 from modelcheck.source.span import Span
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from modelcheck.engines.options import Options
+from modelcheck.results.verdict import Limits, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Limits, Violated
 from modelcheck.source.diagnostic import ModelcheckError
 
 NO_REWRITE = "no equivalent rewrite is known"

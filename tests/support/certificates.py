@@ -14,8 +14,8 @@ from modelcheck.proofs.prove.preparation.relational_form import form_for_proof
 from modelcheck.proofs.prove.preparation.smt_encoding import encode_spec
 from modelcheck.proofs.prove.stored.recheck import build_certificate
 from modelcheck.proofs.smt.cancellation import never_cancel
+from modelcheck.results.proof import Certificate, InductionProof, Obligation
 from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
-from modelcheck.semantics.results.proof import Certificate, InductionProof, Obligation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -23,7 +23,7 @@ from modelcheck.gate.job import Job
 from modelcheck.gate.summary_pages import render_summary_pages
 from modelcheck.manifests.discovery import discover
 from modelcheck.proofs.prove.stored import manifest_proofs
-from modelcheck.report.results.gate import GateRow
+from modelcheck.results.gate import GateRow
 from modelcheck.runner.spec_loading import PreparedSpec
 
 _ROOT: Final = Path(__file__).parents[2]

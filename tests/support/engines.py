@@ -14,11 +14,11 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import successors
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import NO_SYMMETRY, Result
 from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.searched import StateReader, StoredSearch
-from modelcheck.semantics.results.verdict import NO_SYMMETRY, Result
 from support.fuzzing import IS_FUZZING
 from support.spec_library import lower_cached_spec
 

@@ -16,7 +16,7 @@ from modelcheck.engines.native.kernel.entry_points import define_kernel
 from modelcheck.engines.native.llvm.dsl import U64, Array, FunctionBuilder, define_function
 from modelcheck.engines.native.search.interface import SearchConfig, SearchResult, Successors
 from modelcheck.engines.options import OptLevel
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 # Claim bits of the test graphs.
 OUTSIDE, FINAL, CLAIM, COVER = 1, 2, 4, 8

@@ -12,9 +12,9 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 PRELUDE: Final = """\

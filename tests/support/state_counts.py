@@ -16,11 +16,11 @@ from modelcheck.ir.claims import IMPLICIT_CLAIMS, ClaimKind
 from modelcheck.lang.marks import MARK, Mark, Role
 from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Violated
 from support.fuzzing import IS_FUZZING
 from support.spec_library import SPECS, load_cached_file, lower_cached_spec, main_spec_name
 

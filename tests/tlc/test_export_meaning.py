@@ -9,8 +9,8 @@ from support.engines import load_program
 from support.oracles.tlc import TlcResult, needs_tlc, run_tlc
 
 from modelcheck.cli.main import run
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.drivers.python import explore
-from modelcheck.semantics.results.verdict import Holds, Violated
 
 pytestmark = pytest.mark.thorough
 

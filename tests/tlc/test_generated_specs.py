@@ -18,9 +18,9 @@ from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Holds, Limits, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.tla.module import export_module
 

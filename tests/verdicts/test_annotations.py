@@ -14,7 +14,7 @@ from modelcheck.cli.main import run
 from modelcheck.compiler import bound_checks
 from modelcheck.crosscheck.bounds import DeclaredBounds
 from modelcheck.engines.python.tier.system import HintedValues
-from modelcheck.runtime.description import ParameterDomain, TypeHint
+from modelcheck.tier_runtime.description import ParameterDomain, TypeHint
 
 PRELUDE = """\
 from __future__ import annotations

@@ -10,7 +10,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.engines.native.search import hidden_deadlock
 from modelcheck.engines.sequential_bfs import SequentialBFS
-from modelcheck.runner import tier_trial
+from modelcheck.runner.accelerator import tier_trial
 
 CASES = Path(__file__).parent / "speed"
 TRIAL_STEPS = "modelcheck.commands.check.command.TIER_TRIAL_STEPS"

@@ -16,7 +16,7 @@ from support.documents.json_schema import schema_errors
 from modelcheck.cli.main import run
 from modelcheck.ir.traversal import transitive_callees
 from modelcheck.loader.syntax import canonical_iteration, line_probes
-from modelcheck.runner import cross_check
+from modelcheck.runner.cross_check import comparison as cross_check
 from modelcheck.runner.dead_code import call_graph
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec

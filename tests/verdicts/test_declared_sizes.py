@@ -12,8 +12,8 @@ from modelcheck.proofs.prove.errors import ContradictedProofError
 from modelcheck.proofs.prove.preparation import uniformity
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Violated
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """\

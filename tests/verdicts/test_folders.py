@@ -21,9 +21,9 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.loader.syntax.parameters import find_parameters
 from modelcheck.loader.syntax.parsed_module import reads_user_modules
 from modelcheck.loader.syntax.parser import parse, read_source
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 LIBRARY: Final = """\

@@ -13,7 +13,7 @@ from modelcheck.commands.check.command import check
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import RejectedSpec
 

@@ -9,7 +9,7 @@ from types import ModuleType
 
 import pytest
 
-from modelcheck.runtime.library_counters import LibraryCounters
+from modelcheck.tier_runtime.library_counters import LibraryCounters
 
 PLAIN = "class Table:"
 RECORD = "from dataclasses import dataclass\n@dataclass\nclass Table:"

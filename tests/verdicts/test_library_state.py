@@ -20,10 +20,10 @@ from modelcheck.engines.python.tier.audit import cache_audit
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.defaults import find_sentinels
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 Check: TypeAlias = Callable[..., str]

@@ -20,9 +20,9 @@ from modelcheck.proofs.prove.cross_check import comparison as cross_check
 from modelcheck.proofs.prove.preparation import relational_form
 from modelcheck.proofs.prove.stored import manifest_proofs
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.verdict import Reason
 from modelcheck.runner import spec_loading
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import file_span
 

@@ -19,10 +19,10 @@ from modelcheck.engines.python.tier.graph.codec import GraphCodec, ShortCuts
 from modelcheck.engines.python.tier.graph.numbering import Numbering
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.results.verdict import Limits, Result
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.results.verdict import Limits, Result
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 TOP: Final = """\

@@ -17,8 +17,8 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.formats import Renderers
 from modelcheck.limits import Deadline
 from modelcheck.report.traces.state_diff import Edit, diff_lists
+from modelcheck.results.verdict import Advice
 from modelcheck.semantics.interpreter import evaluation
-from modelcheck.semantics.results.verdict import Advice
 
 ROUNDS = """
 from modelcheck import *

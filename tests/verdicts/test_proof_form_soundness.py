@@ -21,8 +21,8 @@ from modelcheck.proofs.every_size.solving.certificate_obligations import (
 from modelcheck.proofs.one_size.induction.certificate_obligations import InvalidCertificateError
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.smt.cancellation import never_cancel
+from modelcheck.results.proof import Hints, InductionProof, Obligation
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import Hints, InductionProof, Obligation
 
 SPEC = """\
 from collections import Counter

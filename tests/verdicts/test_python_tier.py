@@ -14,9 +14,9 @@ from support.python_tier import check as check_text
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 

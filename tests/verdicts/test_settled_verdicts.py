@@ -442,7 +442,7 @@ def test_the_cross_check_gets_no_search_that_was_abandoned(machine, monkeypatch)
     monkeypatch.setattr(
         "modelcheck.runner.drivers.native_recovery.check_recovery_natively", give_up
     )
-    monkeypatch.setattr("modelcheck.runner.cross_check.cross_check", spy)
+    monkeypatch.setattr("modelcheck.runner.cross_check.comparison.cross_check", spy)
     assert machine.check()["engine"] == "python"
     assert [searched.native for searched in searches] == [None]
 

@@ -16,8 +16,8 @@ from modelcheck.engines.options import Options
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.runtime.profilers import profiling
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.profilers import profiling
 
 LIBRARY: Final = """{header}
 from queue import SimpleQueue

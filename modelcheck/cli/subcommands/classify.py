@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.report.results.classification import Classification, Unclassified
+    from modelcheck.results.classification import Classification, Unclassified
 
 _EPILOG = """\b
 Promises for a log:
@@ -268,7 +268,10 @@ def _is_log(argument: str, *, prefers_logs: bool) -> bool:
     path = Path(argument)
     if "::" in argument or path.suffix.lower() in {".py", ".tla"}:
         return False
-    from modelcheck.conformance.logs.files import is_named_like_a_log, list_folder  # slow to load
+    from modelcheck.conformance.reading.files import (  # slow to load
+        is_named_like_a_log,
+        list_folder,
+    )
     from modelcheck.loader.errors.loading import FolderWithoutSpecs
     from modelcheck.manifests.discovery import discover
 
@@ -286,7 +289,7 @@ def _is_log(argument: str, *, prefers_logs: bool) -> bool:
 
 
 def _classify_logs(request: ClassifyRequest, writer: ReportWriter) -> int:
-    from modelcheck.conformance.guarantees.command import classify_logs
+    from modelcheck.commands.classify.logs import classify_logs
 
     writer.renderers = LOG_CLASSIFICATION
     result = classify_logs(request)

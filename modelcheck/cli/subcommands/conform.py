@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.report.results.conformance import Conformance
+    from modelcheck.results.conformance import Conformance
     from modelcheck.source.diagnostic import ConfigError
 
 _EPILOG = """\b
@@ -56,7 +56,7 @@ def logs_in_folders(ctx: click.Context) -> Iterator[str]:
     report: Path | None = ctx.params.get("path")
     if report is None:
         return
-    from modelcheck.conformance.logs.files import is_named_like_a_log, list_folder
+    from modelcheck.conformance.reading.files import is_named_like_a_log, list_folder
 
     for folder in map(Path, ctx.params.get("logs") or ()):
         with suppress(OSError, ValueError):  # An unusable name is reported where it is read.
@@ -120,7 +120,7 @@ def command(*, writer: ReportWriter, **flags: options.Flag) -> int:
 def _report(request: ConformRequest, writer: ReportWriter, progress: ProgressLine) -> int:
     """Report each result as it arrives, and return the exit code."""
     from modelcheck.cli.error_handling import classify_exception
-    from modelcheck.conformance.command import conform
+    from modelcheck.commands.conform import conform
     from modelcheck.conformance.report import totals_text
     from modelcheck.report.no_verdict import NoVerdict
     from modelcheck.runner.exit_status import worst_exit_code

@@ -13,8 +13,8 @@ from modelcheck.cli import options
 from modelcheck.cli.output import emit, print_error, print_note
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.host.overrun import exempt
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.errors import ExclusiveOptions
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls

@@ -69,7 +69,7 @@ def command(
     parameters: RawParameters,
 ) -> int:
     """Export SPEC as a readable, editable TLA+ module."""
-    from modelcheck.tla.command import ExportRequest, export_specs
+    from modelcheck.commands.export import ExportRequest, export_specs
 
     if folder is not None:
         output.make_folder(folder)

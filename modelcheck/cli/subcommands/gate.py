@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.report.results.gate import GateResult, GateRow
+    from modelcheck.results.gate import GateResult, GateRow
     from modelcheck.source.diagnostic import Diagnostic
 
 _EPILOG = """\b

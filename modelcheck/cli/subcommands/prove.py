@@ -15,12 +15,12 @@ from modelcheck.cli.param_types import NameListType, NonEmptyStringType
 from modelcheck.cli.report_on_failure import ReportCommand
 from modelcheck.cli.report_writer import ReportWriter
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.text.prove import recheck_report
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.errors import ExclusiveOptions
 from modelcheck.runner.spec_loading import resolve_single_target
 from modelcheck.runner.spec_runner import SpecResult
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.exit_codes import ExitCode
 

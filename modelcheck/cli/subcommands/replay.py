@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from modelcheck.commands.replay.cross_replay import CrossReplay
     from modelcheck.commands.replay.external import ExternalReplay
     from modelcheck.manifests.parameters import RawParameters
-    from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal import RenderOptions
+    from modelcheck.results.outcome import Outcome
     from modelcheck.runner.spec_loading import PreparedSpec
     from modelcheck.semantics.trace import Trace
 

@@ -13,7 +13,7 @@ from modelcheck.formats import SWEEP
 
 if TYPE_CHECKING:
     from modelcheck.cli.report_writer import ReportWriter
-    from modelcheck.report.results.sweep import Sweep
+    from modelcheck.results.sweep import Sweep
     from modelcheck.source.diagnostic import Diagnostic
 
 _EPILOG = """\b

@@ -12,7 +12,7 @@ from modelcheck.cli.param_types import NonEmptyStringType
 from modelcheck.engines.options import EngineOptions
 from modelcheck.host.overrun import enforced
 from modelcheck.manifests.parameters import RawParameters
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.source.exit_codes import ExitCode
 
 _EPILOG = """\b

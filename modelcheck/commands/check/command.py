@@ -21,7 +21,14 @@ from modelcheck.loader.spec_file import SpecClass
 from modelcheck.manifests.manifest import Resources
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.report.phrases import cycle_shift_text, steps_text
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import (
+    Advice,
+    Reason,
+    Result,
+    Violated,
+    relative_to_constraints,
+)
 from modelcheck.runner import spec_loading, spec_runner
 from modelcheck.runner.dropping_option import validate_dropping, with_dropping_of_model
 from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
@@ -34,19 +41,12 @@ from modelcheck.runner.side_by_side import in_order
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import SpecContext, SpecResult
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.results.verdict import (
-    Advice,
-    Reason,
-    Result,
-    Violated,
-    relative_to_constraints,
-)
 from modelcheck.semantics.trace import format_binding
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
+    from modelcheck.results.analyses import StateGraph
     from modelcheck.runner.drivers.searched import StoredSearch
-    from modelcheck.semantics.results.analyses import StateGraph
 
 TIER_TRIAL_STEPS = 6000
 """So many steps on the Python tier cost a little less than generating machine code."""
@@ -74,7 +74,7 @@ def check(
         reason = "a variant is checked against all claims"
         raise ConfigError(ExclusiveOptions("--property", "--variant", reason))
     if request.is_bounded:
-        import_module("modelcheck.proofs.bmc.command")  # z3 loads once, and before the clock starts
+        import_module("modelcheck.commands.bmc")  # z3 loads once, and before the clock starts
     elif Path(request.spec).is_dir():
         preload_engines()
     isolates = (request.limits.bounds_resources or request.flags.keep_going) and not in_process
@@ -281,7 +281,7 @@ def _search(
         keeper = partial(_announce_and_keep, spec, observer, keeper)
     options = replace(options, limits=limits, on_violation=keeper)
     if request.is_bounded:
-        from modelcheck.proofs.bmc.command import run_bmc  # loads z3
+        from modelcheck.commands.bmc import run_bmc  # loads z3
 
         return run_bmc(spec, options, observer, cross_check)
     store, cluster, memory_bytes = select_resources(request, spec)

@@ -13,9 +13,9 @@ from modelcheck.engines.symmetry_group import Permutation, SymmetryGroup, permut
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.values import canonical_key, format_value
 from modelcheck.report.traces.projection import Projection
-from modelcheck.semantics.results import analyses
-from modelcheck.semantics.results.analyses import MAX_NODES
-from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.results import analyses
+from modelcheck.results.analyses import MAX_NODES
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.source.diagnostic import Diagnostic
 
 if TYPE_CHECKING:

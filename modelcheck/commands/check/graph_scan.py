@@ -28,10 +28,10 @@ from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, symmetry_group
 from modelcheck.ir.values import Value
 from modelcheck.limits import Deadline, ProgressObserver
 from modelcheck.report.traces.projection import key_names
+from modelcheck.results.analyses import MAX_NODES
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.drivers.native_recovery import stabiliser
 from modelcheck.runner.drivers.native_search import NativeSearch, SafetySearch
-from modelcheck.semantics.results.analyses import MAX_NODES
-from modelcheck.semantics.results.verdict import Reason
 
 _FIRST_ROUND_STATES: Final = 100_000
 """A projection that is too large mostly shows it within this many states."""

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir.monotonic import monotonic_sorts
 from modelcheck.limits import Progress, ProgressObserver, StageProgress
+from modelcheck.results.verdict import Growth, Limits, Reason, Result
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.verdict import Growth, Limits, Reason, Result
 from modelcheck.semantics.state_measures import may_grow
 
 if TYPE_CHECKING:

@@ -32,8 +32,8 @@ from modelcheck.limits import (
     TimeLimitExceeded,
 )
 from modelcheck.passes.shift_normalisation import is_hidden
+from modelcheck.results.verdict import Growth, Limits
 from modelcheck.semantics import state_measures
-from modelcheck.semantics.results.verdict import Growth, Limits
 from modelcheck.semantics.state_measures import Measure
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen

@@ -30,16 +30,16 @@ from modelcheck.limits import (
 )
 from modelcheck.loader.parameter_overrides import HISTORY_MODULE
 from modelcheck.passes.effects import read_set
-from modelcheck.report.results.outcome import HistoryNote
-from modelcheck.runner import history_covers, spec_loading
-from modelcheck.runner.cross_check import spec_file, to_move
-from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.history_covers import RECOVERY, RESTART, HistoryField
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import HistoryNote
+from modelcheck.results.verdict import (
     Advice,
     Result,
     relative_to_constraints,
 )
+from modelcheck.runner import history_covers, spec_loading
+from modelcheck.runner.cross_check.comparison import spec_file, to_move
+from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.history_covers import RECOVERY, RESTART, HistoryField
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:

@@ -19,8 +19,7 @@ from modelcheck.engines.settlement import keep_violations
 from modelcheck.host.resources import resident_bytes
 from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.limits import CancelledError, Deadline, Progress, TimeLimitExceeded
-from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Inconclusive,
     Limits,
     PropertyResult,
@@ -28,6 +27,7 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Statistics,
 )
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:
@@ -187,7 +187,7 @@ class HuntWatch:
         merged = replace(result, properties=tuple(claims.values()))
         if self._engine.cross_check == 0:
             return merged
-        from modelcheck.runner.cross_check import cross_check  # not needed before
+        from modelcheck.runner.cross_check.comparison import cross_check  # not needed before
 
         return cross_check(self._spec, merged, Limits(seconds=_REPLAY_S))
 

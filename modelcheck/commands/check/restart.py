@@ -36,11 +36,11 @@ from modelcheck.limits import STOP_EXCEPTIONS, Progress, ProgressObserver, stop_
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.profile import add_profile
 from modelcheck.report.terminal import LabeledRows, RenderOptions
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.verdict import Inconclusive, Reason, Restart, Result
 from modelcheck.runner.engine_selection import NEEDS_PYTHON, search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Inconclusive, Reason, Restart, Result
 from modelcheck.source.diagnostic import SpecError
 
 _CHAIN_DEPTH: Final = 100_000

@@ -33,10 +33,10 @@ from modelcheck.ir.types import BoolType, EnumType, MapType
 from modelcheck.ir.values import canonical_key
 from modelcheck.report.traces import projection as projections
 from modelcheck.report.traces.projection import InvalidShow
+from modelcheck.results.analyses import MAX_NODES, GraphMark, StateGraph
+from modelcheck.results.verdict import Reason, Result, Violated
 from modelcheck.runner.engine_selection import native_unavailable_reason
 from modelcheck.runner.shown_expressions import state_evaluator
-from modelcheck.semantics.results.analyses import MAX_NODES, GraphMark, StateGraph
-from modelcheck.semantics.results.verdict import Reason, Result, Violated
 from modelcheck.semantics.shifts import shift_state, state_base
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import shell_quote

@@ -23,13 +23,14 @@ from modelcheck.manifests.manifest import ClassifyModel
 from modelcheck.manifests.parser import read_classify_model
 from modelcheck.report.notes import cut_short_notes, slowdown_notes
 from modelcheck.report.phrases import inconclusive_reason_text
-from modelcheck.report.results.classification import (
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.classification import (
     Classification,
     GuaranteeVerdict,
     Row,
     Unclassified,
 )
-from modelcheck.report.results.sweep import Point
+from modelcheck.results.sweep import Point
 from modelcheck.runner import spec_loading, spec_runner
 from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
 from modelcheck.runner.exit_status import worst_exit_code
@@ -38,7 +39,6 @@ from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import CheckRequest, NoteCallback, ignore_note
 from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.runner.spec_runner import SpecContext
-from modelcheck.semantics.results import verdict as verdicts
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen

@@ -20,13 +20,15 @@ from modelcheck.ir.module import Typed
 from modelcheck.loader.parameter_overrides import PROMISES_PARAMETER
 from modelcheck.report.notes import cross_check_notes, python_tier_note, slowdown_notes
 from modelcheck.report.phrases import check_command, inconclusive_reason_text, model_text
-from modelcheck.report.results.classification import (
+from modelcheck.report.text.check import unused_parameters_text
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.classification import (
     Counterexample,
     GuaranteeResult,
     GuaranteeVerdict,
     Row,
 )
-from modelcheck.report.text.check import unused_parameters_text
+from modelcheck.results.vacuity import ForcedFault
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.history_covers import (
     RECOVERY,
@@ -35,14 +37,12 @@ from modelcheck.runner.history_covers import (
     restart_notes,
     with_promises,
 )
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import ForcedFault
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.report.results.sweep import Point
+    from modelcheck.results.outcome import Outcome
+    from modelcheck.results.sweep import Point
 
 
 _EXIT_CODES: Final = {

@@ -47,13 +47,13 @@ from modelcheck.ir.module import Typed
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.manifests.parser import manifest_path, read_manifest
 from modelcheck.report.phrases import inconclusive_reason_text
+from modelcheck.results.verdict import Reason
 from modelcheck.runner import spec_loading
 from modelcheck.runner.engine_selection import native_unavailable_reason, preload_engines
 from modelcheck.runner.isolation import call_isolated
 from modelcheck.runner.request import SpecRequest, ignore_note
 from modelcheck.runner.spec_loading import RejectedSpec, Target
 from modelcheck.runner.speculation import Speculation
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile

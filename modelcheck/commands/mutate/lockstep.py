@@ -25,8 +25,8 @@ from itertools import product
 from typing import NamedTuple
 
 from modelcheck.commands.mutate.sides import Side
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Trace
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class _Pair(NamedTuple):

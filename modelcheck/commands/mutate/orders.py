@@ -23,7 +23,7 @@ from modelcheck.ir import types as ty
 from modelcheck.ir.module import Field, Module, Typed
 from modelcheck.ir.type_relations import find_types, union_members
 from modelcheck.ir.values import MapValue, Record, Value
-from modelcheck.runner.drivers.interpreted_accelerator import interpreted
+from modelcheck.runner.accelerator.interpreted import interpreted
 from modelcheck.runner.engine_selection import find_accelerator
 from modelcheck.runner.spec_loading import PreparedSpec
 

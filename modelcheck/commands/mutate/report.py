@@ -19,7 +19,7 @@ from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason, no_verdict_
 from modelcheck.report.phrases import inconclusive_reason_text, steps_text
 from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen

@@ -63,14 +63,14 @@ from modelcheck.ir.traversal import Node
 from modelcheck.limits import Deadline, MemoryLimitExceeded, TimeLimitExceeded, stop_reason
 from modelcheck.loader.errors.loading import ImportTimeout
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
-from modelcheck.runner.drivers.interpreted_accelerator import HandOver
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.verdict import Result
+from modelcheck.runner.accelerator.interpreted import HandOver
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.exit_status import BaselineError, spec_status
 from modelcheck.runner.spec_loading import PreparedSpec, with_presumed_orders
 from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
@@ -344,7 +344,7 @@ class MutantRunner:
         trace, is_of_original = found
         owner, compiled = (self.spec, self._original) if is_of_original else (mutant, compiled)
         if compiled is not owner:
-            from modelcheck.runner.drivers.tier_replay import TierReplay  # It needs LLVM.
+            from modelcheck.runner.accelerator.tier_replay import TierReplay  # It needs LLVM.
 
             trace = TierReplay(owner.program, compiled.loaded.module).adopt_trace(trace)
         elif monotonic_sorts(self.spec.loaded.module):

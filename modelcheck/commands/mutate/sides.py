@@ -33,8 +33,8 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import MapValue, Record, Value, canonical_key
 from modelcheck.lang.processes import processes_of
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import State, Trace
+from modelcheck.tier_runtime.structure import PyObject
 
 if TYPE_CHECKING:
     from modelcheck.engines.native.jit.tiered_compilation import SharedCode

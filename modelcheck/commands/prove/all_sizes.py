@@ -71,11 +71,11 @@ from modelcheck.proofs.smt.cancellation import (
     translate_z3_errors,
 )
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     InferredLemma,
     LowerBound,
 )
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.source.quoting import quote_names
 
 _OUT_OF_TIME_NOTE: Final = "the search for lemmas ran out of time; allow more with `--time`"

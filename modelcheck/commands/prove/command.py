@@ -83,12 +83,12 @@ from modelcheck.proofs.prove.verdicts import (
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.cancellation import time_share
 from modelcheck.proofs.smt.context import using_context
+from modelcheck.results.verdict import Limits, Reason, Result
 from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import for_each_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
 from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.results.verdict import Limits, Reason, Result
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.source.quoting import quote_names
 

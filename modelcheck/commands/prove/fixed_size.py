@@ -59,10 +59,10 @@ from modelcheck.proofs.smt.cancellation import (
     translate_z3_errors,
 )
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     InductionProof,
 )
-from modelcheck.semantics.results.verdict import PropertyResult, Reason
+from modelcheck.results.verdict import PropertyResult, Reason
 from modelcheck.source.frozen import frozen
 
 _MANY_GOALS: Final = 32

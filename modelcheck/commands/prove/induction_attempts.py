@@ -20,7 +20,7 @@ from modelcheck.proofs.one_size.induction.k_induction import Proved
 from modelcheck.proofs.prove.assumptions.assumption_analysis import assumption_source
 from modelcheck.proofs.prove.attempt import Attempt, ProofTask
 from modelcheck.proofs.prove.parameterized_proofs import InductionRun
-from modelcheck.semantics.results.proof import AssumptionNecessity
+from modelcheck.results.proof import AssumptionNecessity
 
 
 def with_evidence(run: InductionRun, attempt: Attempt) -> Attempt:

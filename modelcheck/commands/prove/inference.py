@@ -107,13 +107,13 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.proof import (
+    InferredLemma,
+)
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.speculation import refusing_omitted_handlers
-from modelcheck.semantics.results.proof import (
-    InferredLemma,
-)
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 

@@ -33,7 +33,7 @@ from modelcheck.proofs.prove.parameterized_proofs import InductionRun, Parameter
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
 from modelcheck.proofs.smt.cancellation import CANCELLATIONS, translate_z3_errors
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.results.proof import InferredLemma
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 

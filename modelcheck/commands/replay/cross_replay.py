@@ -41,8 +41,8 @@ if TYPE_CHECKING:
     from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.ir.values import Value
     from modelcheck.loader.syntax.parameters import ParameterValue
+    from modelcheck.results.verdict import Violated
     from modelcheck.runner.spec_loading import PreparedSpec
-    from modelcheck.semantics.results.verdict import Violated
 
 
 class ClaimStatus(Enum):

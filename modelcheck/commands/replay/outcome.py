@@ -16,13 +16,13 @@ from modelcheck.commands.replay.cross_replay import ClaimStatus, evaluate_claim
 from modelcheck.engines.python.claims import check_assumptions
 from modelcheck.engines.replay import hits_along
 from modelcheck.ir.claims import STUCK, ClaimKind
-from modelcheck.report.results.outcome import Outcome, Timings
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.outcome import Outcome, Timings
+from modelcheck.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.runner.exit_status import spec_status
 from modelcheck.runner.histories import explain_result
 from modelcheck.runner.shown_expressions import ShownExpressions
 from modelcheck.runner.spec_runner import with_blocked_actions
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.source.explanation_faults import optional_explanation
 
 _SPANNING_KINDS: Final = frozenset({ClaimKind.TEMPORAL, ClaimKind.RECOVERABLE, ClaimKind.STUCK})

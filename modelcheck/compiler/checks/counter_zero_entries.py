@@ -8,8 +8,8 @@ Counts, `total()` and comparisons agree, and so do the loops of `zero_neutral_lo
 Zero counts are dropped because `{x: 0}` and `{}` compare equal, and must be one state.  A spec that
 fails this check (MC193) runs on the Python tier, where the step sees the zero as in CPython.  To
 stay compiled, it can test `x in bag` before the decrement, or write `bag[x] > 0`.  A library was
-not written for this rule, so `runtime/library_counters.py` keeps the zeros that it may see.  States
-are then object graphs.
+not written for this rule, so `tier_runtime/library_counters.py` keeps the zeros that it may see.
+States are then object graphs.
 
 Rejected: a custom bag class is one more thing to learn.  Keeping zeros gives two states for one
 value.

@@ -14,5 +14,6 @@ such a program, `TransitionSystem(program)` returns the subclass in `engines/pyt
     constant_comparisons      warn of comparisons of unrelated types in claims
     effects                   find side effects, and the searches that stop at a match
 
-`runtime/control.py` gives the instrumented code its canonical set order and its iteration limit.
+`tier_runtime/control.py` gives the instrumented code its canonical set order and its iteration
+limit.
 """

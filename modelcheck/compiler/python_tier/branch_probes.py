@@ -21,8 +21,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from modelcheck.loader.syntax.traversal import child_nodes
-from modelcheck.runtime.control import CONTROL_NAME, GUARD_PROBE, LOCATION_PROBE
 from modelcheck.source.span import is_generated
+from modelcheck.tier_runtime.control import CONTROL_NAME, GUARD_PROBE, LOCATION_PROBE
 
 _INNER_LOOPS: Final = (ast.Lambda, ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _BRANCHING: Final = (

@@ -52,10 +52,10 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.runtime.description import ObjectDescription, TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.description import ObjectDescription, TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _UNKNOWN: Final = TypeHint()
 _FAMILIES: Final = (Number, str, (bytes, bytearray), AbstractSet, list, tuple, dict, NoneType)

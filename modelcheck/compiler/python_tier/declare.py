@@ -66,18 +66,18 @@ from modelcheck.loader.lints.effects import library_inputs
 from modelcheck.loader.spec_file import LoadedFile, find_spec_classes
 from modelcheck.loader.syntax import guard_domains
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.runtime.caches import CacheMonitor
-from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.description import (
+from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
+from modelcheck.tier_runtime.caches import CacheMonitor
+from modelcheck.tier_runtime.control import StepControl
+from modelcheck.tier_runtime.description import (
     MethodDescription,
     Observations,
     ParameterDomain,
     SpecDescription,
     TypeHint,
 )
-from modelcheck.runtime.domains import MEMBERS, UnknownMembers, domain_functions
-from modelcheck.runtime.structure import PyObject
-from modelcheck.source.diagnostic import Diagnostic, NotCompilable, SpecError
+from modelcheck.tier_runtime.domains import MEMBERS, UnknownMembers, domain_functions
+from modelcheck.tier_runtime.structure import PyObject
 
 
 def declare(

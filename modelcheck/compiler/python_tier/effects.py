@@ -89,7 +89,7 @@ class EffectAnalysis:
 # --- Find the searches: `any`, `all` and loops that stop at the first match and have no effect.
 #
 # The result of a search does not depend on the order of a dict, but whether it raises may.  So the
-# order is dropped only for the searches that `runtime/searches.py` runs to their end.
+# order is dropped only for the searches that `tier_runtime/searches.py` runs to their end.
 
 
 def find_searches(effects: EffectAnalysis) -> dict[ast.AST, bool]:

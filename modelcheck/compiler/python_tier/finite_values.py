@@ -26,8 +26,8 @@ from typing import Final
 
 from modelcheck.bounds import is_within_bounds
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_POWERSET_BASE: Final = 12
 """The most elements whose subsets are listed."""

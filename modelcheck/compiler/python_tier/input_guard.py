@@ -57,11 +57,11 @@ from modelcheck.compiler.python_tier.input_sources import (
 from modelcheck.compiler.python_tier.time_arguments import CONVERTERS, TAKERS, may_be_none, preview
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
-from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.profilers import add_profiler, restore_profiler
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import SourceFile
+from modelcheck.tier_runtime.control import StepControl
+from modelcheck.tier_runtime.profilers import add_profiler, restore_profiler
+from modelcheck.tier_runtime.structure import PyObject
 
 _FILE_METHODS: Final = {"read", "readline", "readlines", "write", "writelines", "close", "__exit__"}
 _FILES: Final = (

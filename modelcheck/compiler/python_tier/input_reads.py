@@ -38,9 +38,9 @@ from modelcheck.lang.order import STANDARD_PACKAGES, is_a, is_standard_namespace
 from modelcheck.loader.errors.checks import ExternalInput
 from modelcheck.loader.lints.effects import IS_CLOCK
 from modelcheck.loader.syntax.traversal import attribute_chain
-from modelcheck.runtime.description import OUTPUT_PACKAGES
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import SourceFile
+from modelcheck.tier_runtime.description import OUTPUT_PACKAGES
 
 _EXEMPT_CALLERS: Final = frozenset(
     {*OUTPUT_PACKAGES, "modelcheck", "threading", "queue", "copy", "pickle"}

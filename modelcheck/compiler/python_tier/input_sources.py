@@ -34,7 +34,7 @@ from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.lints.effects import CLOCK_FUNCTIONS, IS_CLOCK, IS_RANDOM
 from modelcheck.loader.syntax.traversal import of_type, walk
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 SHARED_GENERATOR: Final = vars(random)["_inst"]
 """The generator behind `random.random()`.  Any other is refused only if it has no seed."""

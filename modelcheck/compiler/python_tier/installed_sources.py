@@ -25,8 +25,8 @@ from modelcheck.lang.order import STANDARD_PACKAGES, is_standard_namespace
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.traversal import walk
-from modelcheck.runtime.module_places import Place
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.tier_runtime.module_places import Place
 
 _MAX_BYTES: Final = 500_000
 """The total size of the sources to read, which bounds the cost at start-up."""

@@ -28,9 +28,9 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
-from modelcheck.runtime.caches import CACHE_NAMES, CacheMonitor
-from modelcheck.runtime.control import CONSUMER_NAMES, CONTROL_NAME, Unpacking
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.caches import CACHE_NAMES, CacheMonitor
+from modelcheck.tier_runtime.control import CONSUMER_NAMES, CONTROL_NAME, Unpacking
+from modelcheck.tier_runtime.structure import PyObject
 
 _N = TypeVar("_N", bound=ast.AST)
 

@@ -20,8 +20,8 @@ from modelcheck.compiler.python_tier.effects import last_name
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.parser import read_source
 from modelcheck.loader.syntax.traversal import of_type, walk
-from modelcheck.runtime.module_places import Place
 from modelcheck.source.diagnostic import ConfigError, SpecError
+from modelcheck.tier_runtime.module_places import Place
 
 
 def late_modules(modules: Sequence[UserModule]) -> list[UserModule]:

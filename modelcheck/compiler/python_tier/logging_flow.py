@@ -44,7 +44,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from modelcheck.compiler.python_tier.frame_inspection import SourceIndex, resolve
 from modelcheck.loader.syntax.traversal import attribute_chain, bound_names, of_type, walk
-from modelcheck.runtime.description import OUTPUT_PACKAGES
+from modelcheck.tier_runtime.description import OUTPUT_PACKAGES
 
 _CONVERSIONS: Final = (int, float, str, repr, format, round, abs, dict)
 """The builtins that pass an argument on only through their result."""

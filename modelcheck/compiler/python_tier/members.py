@@ -47,10 +47,10 @@ from modelcheck.loader.syntax.component_arguments import (
 from modelcheck.loader.syntax.leading_guards import MethodSite
 from modelcheck.loader.syntax.traversal import has_starred, of_type, walk
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.runtime.description import ObjectDescription, TypeHint
-from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.description import ObjectDescription, TypeHint
+from modelcheck.tier_runtime.structure import PyObject, attributes_of
 
 
 class _Attribute(NamedTuple):

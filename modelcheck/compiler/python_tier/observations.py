@@ -40,12 +40,12 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
-from modelcheck.runtime.control import CONTROL_NAME
-from modelcheck.runtime.description import OUTPUT_PACKAGES, ObjectDescription, Observations
-from modelcheck.runtime.library_counters import LibraryCounters
-from modelcheck.runtime.slow_modes import SlowMode
-from modelcheck.runtime.structure import EXCEPTION_LINKS
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.control import CONTROL_NAME
+from modelcheck.tier_runtime.description import OUTPUT_PACKAGES, ObjectDescription, Observations
+from modelcheck.tier_runtime.library_counters import LibraryCounters
+from modelcheck.tier_runtime.slow_modes import SlowMode
+from modelcheck.tier_runtime.structure import EXCEPTION_LINKS
 
 _ALL: Final = -1
 _MAX_DEPTH: Final = 6

@@ -41,11 +41,11 @@ from modelcheck.host.watchdog import IDLE_OBSERVERS, POLL_INTERVAL_S
 from modelcheck.lang.order import is_a
 from modelcheck.loader.execution import UserModule
 from modelcheck.loader.syntax.traversal import of_type, walk
-from modelcheck.runtime.control import NeedsThread, StepControl
-from modelcheck.runtime.description import OUTPUT_PACKAGES
-from modelcheck.runtime.profilers import profiling
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.tier_runtime.control import NeedsThread, StepControl
+from modelcheck.tier_runtime.description import OUTPUT_PACKAGES
+from modelcheck.tier_runtime.profilers import profiling
+from modelcheck.tier_runtime.structure import PyObject
 
 MAX_WAIT_S: Final = 3.0
 """How long the waits of one step may take together.  A shorter timeout just expires."""

@@ -51,10 +51,10 @@ from modelcheck.loader.declarations import annotations as type_annotations
 from modelcheck.loader.declarations.classes import find_class_body
 from modelcheck.loader.errors.typing import UncheckedBound, UnevaluableAnnotation
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.runtime.description import LENGTH_LIMITS, TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.tier_runtime.description import LENGTH_LIMITS, TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _QUALIFIERS: Final = ("Final", "Required", "NotRequired", "ReadOnly")
 _SCALARS: Final = (int, str, float, bytes, Sort, Enum, types.NoneType)

@@ -24,9 +24,9 @@ from modelcheck.lang.intrinsics import Disabled, current_run
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.loader.syntax.parsed_module import running_tree
 from modelcheck.logs.events import ANY, Chains, LogEvent, StepPattern, matches
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.state_analysis import Cause, FalseGuard
+from modelcheck.results.state_analysis import Cause, FalseGuard
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.false_guards import LoggedChoices, explain_disabled
 from modelcheck.traces.formatter import ObjectFormatter, elements_of
 

@@ -24,7 +24,7 @@ from modelcheck.engines.python.spec_model import SpecModel, spec_model
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.lang.order import class_of
 from modelcheck.logs.events import ANY, LogEvent, StepPattern
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.traces.formatter import ObjectFormatter, elements_of
 

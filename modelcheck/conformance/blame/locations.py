@@ -9,7 +9,7 @@ from contextlib import suppress
 from copy import deepcopy
 from typing import NoReturn
 
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.false_guards import parse_file
 from modelcheck.traces.formatter import ObjectFormatter
 

@@ -12,9 +12,9 @@ from modelcheck.engines.python.parameter_domains import DomainError
 from modelcheck.engines.python.parameter_values import ArgumentBinder
 from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.logs.events import ANY, LogEvent, Observation, StepPattern, all_match, matches
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.state_analysis import Cause
+from modelcheck.results.state_analysis import Cause
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 from modelcheck.traces.formatter import Missing, elements_of
 
 Arguments: TypeAlias = tuple["PyObject", ...]

@@ -32,7 +32,7 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.spec_model import SpecModel
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.limits import Deadline
-from modelcheck.report.results.conformance import BrokenClaim, ClaimResults
+from modelcheck.results.conformance import BrokenClaim, ClaimResults
 from modelcheck.source.frozen import frozen
 from modelcheck.traces.formatter import ObjectFormatter
 

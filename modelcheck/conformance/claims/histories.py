@@ -14,9 +14,9 @@ from operator import attrgetter
 from typing import Final
 
 from modelcheck.conformance.claims.determinacy import Determinacy
-from modelcheck.conformance.guarantees.broadcast import judge_broadcast
-from modelcheck.conformance.guarantees.consensus import judge_consensus
-from modelcheck.conformance.guarantees.run import (
+from modelcheck.conformance.classify.broadcast import judge_broadcast
+from modelcheck.conformance.classify.consensus import judge_consensus
+from modelcheck.conformance.classify.run import (
     Event,
     Judgement,
     Run,
@@ -28,7 +28,7 @@ from modelcheck.conformance.search.witness import ClaimViolation, Witness
 from modelcheck.ir.expr import FieldRead
 from modelcheck.ir.module import History, Module
 from modelcheck.ir.traversal import walk_with_callees
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 EVENTS: Final = ("broadcast", "propose", "submit", "deliver", "decide")
 _OUTPUTS: Final = ("deliver", "decide")

@@ -22,11 +22,11 @@ from modelcheck.logs import errors
 from modelcheck.logs.entries import CallStatus, Entry
 from modelcheck.logs.events import ANY, Observation, StepPattern
 from modelcheck.logs.mapping import Alternative, Step
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _PROCESS: Final = "who"
 

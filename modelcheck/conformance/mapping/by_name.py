@@ -57,10 +57,10 @@ from modelcheck.lang.sequential import make_result
 from modelcheck.logs.entries import NO_RESULT, RESERVED_KEYS, Call, CallStatus, Entry
 from modelcheck.logs.errors import MissingKey, UncheckedValue, WrongValue, entry_span
 from modelcheck.logs.events import ANY, Observation, StepPattern
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _ADVICE: Final = "log a value of that type, or convert it in a mapping file (`--map`)"
 ARGUMENTS: Final = "args"

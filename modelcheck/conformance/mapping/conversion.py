@@ -43,8 +43,8 @@ from modelcheck.lang import Map, Monotonic
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.entries import Text
 from modelcheck.logs.events import ANY
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 Converter: TypeAlias = Callable[["PyObject"], "PyObject"]
 

@@ -16,9 +16,9 @@ from modelcheck.lang.sequential import public_methods
 from modelcheck.lang.sorts import Sort
 from modelcheck.loader.declarations.annotations import evaluate_annotation
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.runtime.description import ObjectDescription, TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.description import ObjectDescription, TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 REQUIRED: Final = inspect.Parameter.empty
 """The default of a parameter that has none."""

@@ -31,8 +31,6 @@ from dataclasses import field, fields, is_dataclass
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple, TypeAlias
 
-from modelcheck.conformance.logs.keys import find_key
-from modelcheck.conformance.logs.ordering import MappedEntry
 from modelcheck.conformance.mapping import by_function
 from modelcheck.conformance.mapping.by_name import (
     RuleByName,
@@ -42,6 +40,8 @@ from modelcheck.conformance.mapping.by_name import (
 )
 from modelcheck.conformance.mapping.conversion import Converters, MismatchError, show
 from modelcheck.conformance.mapping.interface import Hints, Interface, Operation
+from modelcheck.conformance.reading.keys import find_key
+from modelcheck.conformance.reading.ordering import MappedEntry
 from modelcheck.conformance.request import LogKeys
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.lang import Ordered
@@ -52,12 +52,12 @@ from modelcheck.logs import errors
 from modelcheck.logs.entries import CallStatus, Entry, LogFile, match_event
 from modelcheck.logs.events import ANY, StepPattern
 from modelcheck.logs.mapping import Log, Order
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import did_you_mean
 from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _DIGITS: Final = re.compile(r"(^-[0-9]{1,100}$|[0-9]{1,100})")
 

@@ -9,7 +9,7 @@ from modelcheck.conformance.search.depth_first import ALL_RULES, DepthFirstSearc
 from modelcheck.conformance.search.problem import Problem, SearchResult, SearchStatus
 from modelcheck.engines.model import Model
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, ProgressObserver, stop_reason
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+from modelcheck.results.verdict import NO_LIMITS, Limits, Reason
 
 _FIRST_BUDGET: Final = 8
 """The slices of work in a key's first turn.  Each round allows a quarter more."""

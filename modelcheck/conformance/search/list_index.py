@@ -15,7 +15,7 @@ from modelcheck.ir.module import Field, Module
 from modelcheck.ir.stmt import Assign, CallStmt, FieldPlace, KeyPlace, Place, root_place
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.types import ListType, MapType, Type, is_mutable
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 MIN_INDEXED: Final = 64
 """A shorter list is scanned."""

@@ -33,7 +33,7 @@ from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sequential import executions, make_result, public_methods, state_of
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
 
 _STOPPING: Final = (KeyboardInterrupt, MemoryError, LimitExceeded)
 _COLLECTIONS: Final = (list, set, frozenset, deque, Mapping)

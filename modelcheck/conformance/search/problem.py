@@ -9,7 +9,7 @@ from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.logs.events import Chains, LogEvent
-    from modelcheck.report.results.conformance import ClaimResults
+    from modelcheck.results.conformance import ClaimResults
 
 
 @frozen(slots=True)

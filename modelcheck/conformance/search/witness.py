@@ -37,10 +37,10 @@ from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.types import SortType
 from modelcheck.logs.events import ANY, LogEvent, Observation, all_match, matches
-from modelcheck.runtime.profilers import profiling
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.profilers import profiling
+from modelcheck.tier_runtime.structure import PyObject
 
 _COMPARED_PREFIX: Final = 256
 MAX_EVALUATIONS: Final = 500_000

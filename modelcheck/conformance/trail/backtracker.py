@@ -46,7 +46,7 @@ from modelcheck.conformance.search.problem import Move
 from modelcheck.conformance.trail.journal import Journal, Location, Scan, Write, undo
 from modelcheck.conformance.trail.stepper import Stepper, TrailStep
 from modelcheck.logs.events import Chains, LogEvent, matches
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 
 @dataclass(slots=True)

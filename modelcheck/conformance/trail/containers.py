@@ -10,7 +10,7 @@ from modelcheck.conformance.search.list_index import ListIndex
 from modelcheck.conformance.trail.journal import ABSENT, Box, Journal, Shape, Tracked, Write
 from modelcheck.lang.order import class_of, in_order
 from modelcheck.logs.events import matches
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class TrackedSet(Tracked):

@@ -46,7 +46,7 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.types import SortType
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.logs.events import ANY, LogEvent, StepPattern
-from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+from modelcheck.results.verdict import NO_LIMITS, Reason
 
 _POLL_INTERVAL: Final = 64
 """In attempts.  A search that reports no progress for ten seconds counts as stalled."""

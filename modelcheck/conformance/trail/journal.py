@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 from modelcheck.engines.python.codec import Codec
 from modelcheck.lang.order import in_order
 from modelcheck.logs.events import ANY
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 ABSENT: Final[Any] = object()
 """The value of a key that a set or dict lacks."""

@@ -37,8 +37,8 @@ from modelcheck.ir.types import Type
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import class_of
 from modelcheck.logs.events import LogEvent, StepPattern, matches
-from modelcheck.runtime.description import ActionGuards, ArgumentSource
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import ActionGuards, ArgumentSource
+from modelcheck.tier_runtime.structure import PyObject
 
 TrailStep: TypeAlias = tuple[Move, list[Write]]
 """A step, with the writes for `undo`: to take it back if it is applied, or else to apply it."""

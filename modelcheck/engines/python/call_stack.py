@@ -11,9 +11,9 @@ from pathlib import PurePath
 from types import FrameType, TracebackType
 from typing import Final
 
-from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.semantics.trace import CallStack, StackFrame
 from modelcheck.source.span import runs_generated_code
+from modelcheck.tier_runtime.module_places import Place, find_place
 
 _MAX_CHAIN: Final = 20
 """The causes of an exception may form a cycle."""

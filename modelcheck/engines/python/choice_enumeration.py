@@ -28,13 +28,13 @@ from modelcheck.lang.intrinsics import OutsideRunError, current_run
 from modelcheck.lang.order import place_of
 from modelcheck.passes.parameter_tracking import IS_FIXED, TRACKED_VALUE
 from modelcheck.passes.shift_normalisation import shift_fields
-from modelcheck.runtime.searches import Rejection, Site
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import IS_SPECULATING, Misspeculation
 from modelcheck.semantics.saved_references import Swizzler, saves_references
 from modelcheck.semantics.shifts import counters_in, shift_value
 from modelcheck.semantics.trace import State
 from modelcheck.source.diagnostic import InternalError
+from modelcheck.tier_runtime.searches import Rejection, Site
+from modelcheck.tier_runtime.structure import PyObject
 
 InternedState: TypeAlias = tuple[int, ...]
 """A state as the Python engine stores it: the id of each field's interned value."""

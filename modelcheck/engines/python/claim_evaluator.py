@@ -11,8 +11,8 @@ from modelcheck.engines.python.claims import BoundClaim, ClaimWitness, bound_cla
 from modelcheck.engines.python.refinement import RefinementChecker
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.claims import INVARIANT_KINDS, ClaimKind
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import AbstractActionCoverage
+from modelcheck.results.verdict import AbstractActionCoverage
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class ClaimEvaluator(Claims):

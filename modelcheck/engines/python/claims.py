@@ -14,10 +14,10 @@ from modelcheck.engines.python.parameter_domains import Arguments, all_bindings
 from modelcheck.engines.python.value_conversion import describe_exception
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import AssumptionResult
+from modelcheck.results.verdict import AssumptionResult
 from modelcheck.semantics.trace import CallStack
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class ClaimWitness(NamedTuple):

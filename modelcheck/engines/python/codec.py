@@ -22,11 +22,11 @@ from modelcheck.ir.values import MapValue, Record, Value, is_tuple, make_tuple_v
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of
 from modelcheck.lang.values import VariadicTuple
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 Thaw: TypeAlias = Callable[[PyObject], PyObject]
 Decoder: TypeAlias = Callable[[Frozen], Value]

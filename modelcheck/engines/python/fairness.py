@@ -21,11 +21,11 @@ from modelcheck.engines.python.value_conversion import describe_exception, to_va
 from modelcheck.ir.bit_width import cardinality
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.temporal import FairKind
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.shifts import binding_sorts
 from modelcheck.semantics.trace import Binding
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 _BATCH_SIZE: Final = 16
 """A method or action with at most this many constraints has them all activated together."""

@@ -26,7 +26,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.ir.module import Module
 from modelcheck.passes.effects import unobserved_actions
-from modelcheck.semantics.results.verdict import PropertyResult
+from modelcheck.results.verdict import PropertyResult
 
 _S = TypeVar("_S", bound=Hashable)
 

@@ -20,17 +20,17 @@ from modelcheck.lang.components import Wiring
 from modelcheck.lang.history_arguments import HistoryArguments, with_history_arguments
 from modelcheck.lang.marks import MARK, Role
 from modelcheck.lang.sorts import Sort
+from modelcheck.results.slowdown import Slowdown
 from modelcheck.semantics.interpreter.environment import Presumptions
-from modelcheck.semantics.results.slowdown import Slowdown
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:
     from modelcheck.ir.values import Value
-    from modelcheck.runtime.description import ActionGuards, TypeHint
-    from modelcheck.runtime.searches import Rejection, Site
-    from modelcheck.runtime.structure import PyObject
     from modelcheck.semantics.trace import State
     from modelcheck.source.diagnostic import Diagnostic
+    from modelcheck.tier_runtime.description import ActionGuards, TypeHint
+    from modelcheck.tier_runtime.searches import Rejection, Site
+    from modelcheck.tier_runtime.structure import PyObject
 
 StoredForms: TypeAlias = Callable[
     [Presumptions | None], Iterable[tuple[Typed, Presumptions | None]]

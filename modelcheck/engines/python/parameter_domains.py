@@ -22,11 +22,11 @@ from modelcheck.ir.type_relations import dict_shapes
 from modelcheck.ir.types import EnumType, RecordType, SortType, StrType, Type, UnionType, tags
 from modelcheck.ir.values import is_tuple, sorted_canonically
 from modelcheck.lang.order import class_of, place_of
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_excluded_integer
 from modelcheck.semantics.trace import Binding, binding_values
 from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 Arguments: TypeAlias = tuple[PyObject, ...]
 

@@ -35,9 +35,9 @@ from modelcheck.lang.intrinsics import Failure
 from modelcheck.lang.order import class_of, field_names, is_a, place_of
 from modelcheck.lang.sorts import Sort
 from modelcheck.logs.events import ANY, matches
-from modelcheck.runtime.description import ActionGuards, ArgumentSource
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.description import ActionGuards, ArgumentSource
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_ENUMERATED: Final = 1 << 22
 """The most values that are tried for an argument that is neither known nor named by a guard."""

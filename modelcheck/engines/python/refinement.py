@@ -32,11 +32,11 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.python.value_conversion import describe_exception
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Refinement
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import AbstractActionCoverage, RefinementViolation
+from modelcheck.results.verdict import AbstractActionCoverage, RefinementViolation
 from modelcheck.semantics.trace import CallStack
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 _IMAGE_CACHE_SIZE: Final = 1 << 17
 """The number of states whose images are cached; most are needed again soon."""

@@ -25,9 +25,9 @@ from modelcheck.engines.symmetry_group import (
 from modelcheck.ir.module import Module
 from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value
 from modelcheck.lang.order import class_of
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.verdict import AssumptionResult
+from modelcheck.results.verdict import AssumptionResult
 from modelcheck.semantics.trace import State, Step
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_SORT_SIZE: Final = 256
 """Detecting the group takes time quadratic in the size of a sort."""

@@ -16,8 +16,8 @@ from modelcheck.engines.python.value_interning import Frozen
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.lang.components import Component, Wiring
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_REPR_WIDTH = 100
 """The longest `repr` that stays on one line."""

@@ -15,13 +15,13 @@ from modelcheck.ir.temporal import Temporal
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.lang.formulas import Formula as LangFormula
 from modelcheck.passes.temporal_analysis import witness_claim
-from modelcheck.runtime.structure import PyObject
+from modelcheck.results.verdict import Violated
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import EvaluationError
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Binding, CallStack, Trace
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class PropositionError(Exception):

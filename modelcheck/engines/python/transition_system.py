@@ -35,9 +35,9 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import OutsideRunError
 from modelcheck.lang.marks import member_name
 from modelcheck.limits import PAYING_ADVICE, charging
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, State, Step, binding_values
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.structure import PyObject
 
 if TYPE_CHECKING:
     from random import Random

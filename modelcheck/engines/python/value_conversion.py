@@ -23,8 +23,8 @@ from modelcheck.lang.intrinsics import Failure
 from modelcheck.lang.order import class_of, field_names, is_a, member_index
 from modelcheck.lang.sorts import Sort, element_at
 from modelcheck.lang.values import VariadicTuple
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.span import runs_generated_code
+from modelcheck.tier_runtime.structure import PyObject
 
 _PLAIN_LISTS: Final = (ty.ListKind.LIST, ty.ListKind.DEQUE)
 _SELF_VALUED: Final = frozenset({bool, int, type(None)})

@@ -16,7 +16,7 @@ from modelcheck.ir.types import RecordType, Type, is_dict_record
 from modelcheck.lang import Map
 from modelcheck.lang.order import class_of, field_names, place_of
 from modelcheck.lang.values import VariadicTuple
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 Frozen: TypeAlias = Any  # hashable; its class depends on the type
 Freezer: TypeAlias = Callable[[PyObject], Frozen]

@@ -51,7 +51,7 @@ from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.host.interrupts import current_latch
 from modelcheck.host.overrun import exempt
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, Progress, stop_reason
-from modelcheck.semantics.results.verdict import Advice, Reason, Sharding
+from modelcheck.results.verdict import Advice, Reason, Sharding
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

@@ -11,8 +11,8 @@ from modelcheck.engines.native.abi.claim_bits import ClaimMasks
 from modelcheck.engines.native.abi.kernel_structs import MASK_BITS
 from modelcheck.engines.native.abi.monitor import MISSED
 from modelcheck.engines.sharded.messages import STUCK, Tally
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import Statistics
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.results.verdict import Statistics
 from modelcheck.source.span import Span
 
 STEP_ERROR: Final = MASK_BITS

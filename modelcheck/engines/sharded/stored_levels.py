@@ -23,7 +23,7 @@ from modelcheck.engines.sharded.frontier import EXCLUDED_LEVEL
 from modelcheck.engines.sharded.messages import NodeProgram, Report, Tally
 from modelcheck.engines.sharded.node import Node
 from modelcheck.engines.sharded.spec_code import SpecCode
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

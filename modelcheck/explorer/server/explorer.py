@@ -19,8 +19,8 @@ from modelcheck.explorer.server.http_server import Endpoint, PageServer
 from modelcheck.explorer.server.worker import Abandoned, Worker
 from modelcheck.host.file_watcher import FileWatcher
 from modelcheck.loader.user_modules import input_files
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.spec_loading import resolve_single_target
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 
 _LONG_POLL_S: Final = 20.0

@@ -19,7 +19,7 @@ from modelcheck.host.resources import available_bytes, resident_bytes
 from modelcheck.host.supervisor import Child, ChildCrash, Frame, Service, parse_stack
 from modelcheck.limits import Deadline
 from modelcheck.report.errors import crash_diagnostic
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.span import SourceFile

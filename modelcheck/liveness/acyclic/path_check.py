@@ -14,7 +14,7 @@ from modelcheck.limits import Deadline
 from modelcheck.liveness.checker import check_liveness
 from modelcheck.liveness.lasso_finder import PythonStateGraph
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 
 def check_path(

@@ -20,8 +20,8 @@ from modelcheck.limits import Deadline
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.liveness_to_safety import Obligation, obligations
 from modelcheck.passes.temporal_analysis import reads_state
-from modelcheck.semantics.results import vacuity
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results import vacuity
+from modelcheck.results.verdict import (
     Completeness,
     Method,
     PropertyResult,

@@ -54,9 +54,9 @@ from modelcheck.liveness.native.kernel_struct import (
 from modelcheck.liveness.native.pipeline import Pipeline
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.temporal_analysis import ANY_BEHAVIOUR, witness_claim
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.results.verdict import Advice, PropertyResult, Reason
 from modelcheck.semantics.ltl import Formula, GroundAtom, GroundFormula
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import Advice, PropertyResult, Reason
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

@@ -17,7 +17,7 @@ from modelcheck.host.cache import Cache
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Module
 from modelcheck.passes.temporal_analysis import abstract_fairness_claims
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 
 if TYPE_CHECKING:
     from modelcheck.liveness.native.emptiness import LivenessKernel

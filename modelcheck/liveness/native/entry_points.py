@@ -50,8 +50,8 @@ from modelcheck.liveness.native import product, scc, state_graph
 from modelcheck.liveness.native.kernel_struct import LivenessField
 from modelcheck.passes import temporal_analysis
 from modelcheck.passes.temporal_analysis import abstract_free_variables
+from modelcheck.results.slowdown import Cause
 from modelcheck.semantics.ltl import GroundAtom
-from modelcheck.semantics.results.slowdown import Cause
 from modelcheck.source.frozen import frozen
 
 

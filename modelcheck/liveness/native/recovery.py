@@ -49,8 +49,8 @@ from modelcheck.ir.module import Claim
 from modelcheck.liveness.checker import leaves_usable_graph
 from modelcheck.liveness.native.kernel_struct import MAX_SUCCESSORS, OPTIMISE_THRESHOLD
 from modelcheck.liveness.recovery import BackwardSearch, Condition
-from modelcheck.semantics.results.slowdown import Cause
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.slowdown import Cause
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
 
 _BATCH_SIZE: Final = 1 << 14

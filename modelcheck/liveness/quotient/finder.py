@@ -57,9 +57,9 @@ from modelcheck.liveness.quotient.product import (
 from modelcheck.liveness.quotient.terms import Renaming, Term, compose, inverse, orbit, rename
 from modelcheck.liveness.result import LivenessResult
 from modelcheck.passes.temporal_analysis import ANY_BEHAVIOUR, witness_claim
+from modelcheck.results.verdict import Reason
 from modelcheck.semantics import ltl
 from modelcheck.semantics.interpreter.environment import EvaluationError
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.semantics.trace import binding_values
 from modelcheck.source.diagnostic import InternalError
 

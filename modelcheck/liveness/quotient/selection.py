@@ -30,7 +30,7 @@ from modelcheck.liveness.quotient.graph import Labelling, NeedsFullGraph, Quotie
 from modelcheck.liveness.quotient.native import NativeQuotient
 from modelcheck.liveness.quotient.order_check import order_check
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 _NODE_COST: Final = 500
 """In CPython, a node of the quotient takes as long as this many states of the full graph."""

@@ -30,10 +30,10 @@ from modelcheck.loader.syntax.base_classes import defined_names
 from modelcheck.loader.syntax.component_arguments import is_selected
 from modelcheck.loader.syntax.leading_guards import MethodSite, mutated_argument
 from modelcheck.loader.syntax.traversal import module_classes, of_type, scope_statements, walk
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_NESTING: Final = 4
 """How many components of one class may enclose each other before that counts as a cycle."""

@@ -26,10 +26,10 @@ from modelcheck.loader.syntax.traversal import (
     unqualified_name,
     walk,
 )
-from modelcheck.runtime.module_places import Place, find_place
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import SourceFile
+from modelcheck.tier_runtime.module_places import Place, find_place
 
 _LANGUAGE: Final = "modelcheck"
 _IMPORT: Final = re.compile(r"^[ \t]*(from|import)[ \t]+(.+)$", re.MULTILINE)

@@ -20,8 +20,8 @@ from modelcheck.lang.lazy_choices import LAZY_GLOBALS, defer_subsets
 from modelcheck.lang.order import in_order
 from modelcheck.loader.syntax.line_probes import add_line_probes
 from modelcheck.loader.syntax.traversal import child_nodes, of_type, scope_statements, walk
-from modelcheck.runtime.control import MAX_ITERATIONS
-from modelcheck.runtime.searches import Search, Site
+from modelcheck.tier_runtime.control import MAX_ITERATIONS
+from modelcheck.tier_runtime.searches import Search, Site
 
 _N = TypeVar("_N", bound=ast.AST)
 _IN_ORDER_NAME: Final = "__in_order__"
@@ -199,7 +199,7 @@ def _wrap_in_order(iterable: ast.expr) -> ast.expr:
             return ast.copy_location(ast.Call(function, [iterable], []), iterable)
 
 
-# --- Route the loops of a search through `runtime.searches.Search`.
+# --- Route the loops of a search through `tier_runtime.searches.Search`.
 #
 # any(test for k in d)        any(Search(d).results(lambda items: (test for k in items), True))
 #

@@ -9,7 +9,7 @@
 
 It also makes it an error to drop the generator or coroutine that a call returns, and adds the tests
 and notes for which the process pass has marked a statement. The hooks are in
-`runtime/failed_guards.py`.
+`tier_runtime/failed_guards.py`.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def protect_guards(tree: ast.Module) -> ast.Module:
         start = int(ast.get_docstring(tree) is not None)
         while getattr(tree.body[start], "module", None) == "__future__":
             start += 1
-        hooks = ast.ImportFrom("modelcheck.runtime", [ast.alias("failed_guards", _HOOKS)], 0)
+        hooks = ast.ImportFrom("modelcheck.tier_runtime", [ast.alias("failed_guards", _HOOKS)], 0)
         tree.body.insert(start, located(hooks, tree.body[start]))
     return tree
 

@@ -32,7 +32,7 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
-from modelcheck.runtime.domains import INTEGERS, KEYS, MEMBERS, substrings
+from modelcheck.tier_runtime.domains import INTEGERS, KEYS, MEMBERS, substrings
 
 _Bound: TypeAlias = tuple[ast.expr, int, tuple[Guard, ...]]
 """An inclusive bound as an expression plus an offset, and the guards that imply it."""

@@ -26,8 +26,8 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
-from modelcheck.runtime.domains import CHECK
 from modelcheck.source.frozen import frozen
+from modelcheck.tier_runtime.domains import CHECK
 
 _MUTATING_FUNCTIONS: Final = {"insort", *(name.partition(".")[2] for name in LIST_FUNCTIONS)}
 

@@ -53,14 +53,8 @@ from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Sat, Solver, Unknown, unwrap_or_cancel
 from modelcheck.proofs.smt.terms import Formula
-from modelcheck.runner.iteration_limits import explain_iteration_limits
-from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics import ltl
-from modelcheck.semantics.interpreter.environment import Env
-from modelcheck.semantics.interpreter.transition_system import DomainError, enumerate_bindings
-from modelcheck.semantics.ltl import has_bad_prefix, refuted_positions
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import (
     Advice,
     Completeness,
     Holds,
@@ -71,6 +65,12 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.iteration_limits import explain_iteration_limits
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics import ltl
+from modelcheck.semantics.interpreter.environment import Env
+from modelcheck.semantics.interpreter.transition_system import DomainError, enumerate_bindings
+from modelcheck.semantics.ltl import has_bad_prefix, refuted_positions
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen

@@ -39,7 +39,7 @@ from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel, translate_z3_errors
 from modelcheck.proofs.smt.solver import Sat, Solver, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Binding, Step, Trace
 from modelcheck.source.frozen import frozen
 

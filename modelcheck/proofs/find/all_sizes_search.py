@@ -68,12 +68,12 @@ from modelcheck.proofs.prove.preparation.added_lemmas import add_inferred_lemmas
 from modelcheck.proofs.smt.cancellation import time_share, translate_z3_errors
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     InferredLemma,
     LivenessHints,
 )
-from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.results.verdict import Reason, Violated
+from modelcheck.runner.spec_loading import PreparedSpec
 
 _Sizes: TypeAlias = Mapping[str, int]
 

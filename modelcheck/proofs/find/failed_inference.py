@@ -46,11 +46,11 @@ from modelcheck.proofs.prove.explicit.counterexamples import (
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
 from modelcheck.proofs.smt.cancellation import catch_cancellation, time_share
 from modelcheck.proofs.smt.integers import TooWideError
+from modelcheck.results.proof import CounterexampleToInduction, InferredLemma
+from modelcheck.results.verdict import Inconclusive, Reason, Result
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter import transition_system as reference
 from modelcheck.semantics.interpreter.environment import EvaluationError, Misspeculation
-from modelcheck.semantics.results.proof import CounterexampleToInduction, InferredLemma
-from modelcheck.semantics.results.verdict import Inconclusive, Reason, Result
 from modelcheck.semantics.trace import State, Step, Trace
 
 _GAVE_UP: Final = tuple(map(Inconclusive, (Reason.TIME, Reason.UNKNOWN, Reason.INDUCTION)))

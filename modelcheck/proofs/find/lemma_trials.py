@@ -29,9 +29,9 @@ from modelcheck.proofs.prove.attempt import Unexcluded
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_inferred_lemmas
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
+from modelcheck.results.proof import InferredLemma, LivenessHints, LoopForm
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import InferredLemma, LivenessHints, LoopForm
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 

@@ -43,9 +43,9 @@ from modelcheck.proofs.prove.preparation.smt_encoding import can_enumerate, not_
 from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.trace import State
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_LISTED_STATES: Final = 500
 _MAX_LISTED_ORBITS: Final = 8000

@@ -37,8 +37,7 @@ from modelcheck.proofs.smt.cancellation import (
     CancellationCheck,
     translate_z3_errors,
 )
-from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     AssumptionNecessity,
     Certificate,
     CounterexampleToInduction,
@@ -48,7 +47,8 @@ from modelcheck.semantics.results.proof import (
     LowerBound,
     ReachableSet,
 )
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
+from modelcheck.results.verdict import PropertyResult, Reason, Violated
+from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.frozen import frozen
 
 TIME_SHARE_DIVISOR: Final = 4

@@ -23,8 +23,8 @@ from modelcheck.proofs.smt.cancellation import (
     translate_z3_errors,
 )
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 

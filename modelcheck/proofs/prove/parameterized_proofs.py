@@ -55,9 +55,9 @@ from modelcheck.proofs.prove.preparation.parameterized_encoding import (
 )
 from modelcheck.proofs.smt.cancellation import time_share
 from modelcheck.proofs.smt.solver import Unknown, Unsat
+from modelcheck.results.proof import LivenessHints, LoopForm
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import LivenessHints, LoopForm
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names

@@ -57,9 +57,9 @@ from modelcheck.proofs.prove.side_conditions.iteration_order import search_loops
 from modelcheck.proofs.smt.smtlib import to_smtlib
 from modelcheck.proofs.smt.solver import Sat, Unknown, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, as_term, conj, conj_all, disj, neg, z3
+from modelcheck.results.proof import ExpectedStatus, Obligation, ReachableSet
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import ExpectedStatus, Obligation, ReachableSet
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 MAX_STATES: Final = 100_000

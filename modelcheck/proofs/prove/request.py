@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from modelcheck.results.verdict import NO_LIMITS, Limits, Method
 from modelcheck.runner.request import SpecRequest
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Method
 from modelcheck.source.frozen import frozen
 
 

@@ -37,8 +37,8 @@ from modelcheck.proofs.one_size.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
 from modelcheck.proofs.prove.assumptions.assumption_analysis import assumption_source
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, z3
+from modelcheck.results.verdict import ParameterRange, Scope
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import ParameterRange, Scope
 from modelcheck.semantics.trace import Binding
 
 _EFFORT: Final = 100_000

@@ -56,17 +56,17 @@ from modelcheck.proofs.smt.cancellation import (
     catch_cancellation,
 )
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.runner import spec_runner
-from modelcheck.runner.iteration_limits import table_lookups
-from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.proof import (
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.proof import (
     AssumptionNecessity,
     ClaimProof,
     CounterexampleToInduction,
     InferredLemma,
 )
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Result
+from modelcheck.results.verdict import PropertyResult, Reason, Result
+from modelcheck.runner import spec_runner
+from modelcheck.runner.iteration_limits import table_lookups
+from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 

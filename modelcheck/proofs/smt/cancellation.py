@@ -14,7 +14,7 @@ from modelcheck.host.watchdog import start_daemon_thread
 from modelcheck.limits import CancelledError, Deadline, always_false, stop_reason
 from modelcheck.proofs.smt.context import current_context
 from modelcheck.proofs.smt.terms import Term, Z3Error, z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 _POLL_INTERVAL_S: Final = 0.02
 

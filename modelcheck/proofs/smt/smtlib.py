@@ -19,7 +19,7 @@ from modelcheck.proofs import budgets
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 _SAFE_SYMBOL: Final = re.compile(r"[A-Z][A-Z0-9_]*|.*@\d+", re.DOTALL)
 """Names that no theory reserves: upper-case parameters and time-framed state variables."""

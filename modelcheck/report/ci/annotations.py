@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from modelcheck.report.ci.problems import Problem
     from modelcheck.report.no_verdict import NoVerdict
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
 
 
 _MAX_ANNOTATIONS: Final = 10

@@ -13,11 +13,11 @@ from xml.etree import ElementTree as ET
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
 from modelcheck.report.notes import python_tier_note
 from modelcheck.report.phrases import inconclusive_text, reachable_set_text
-from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
 from modelcheck.report.text.gate import gate_counterexamples
-from modelcheck.semantics.results.verdict import Inconclusive, Violated
+from modelcheck.results.outcome import Outcome, filter_outcome
+from modelcheck.results.verdict import Inconclusive, Violated
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls, escape_controls_multiline
@@ -25,7 +25,7 @@ from modelcheck.source.quoting import escape_controls, escape_controls_multiline
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from modelcheck.report.results.gate import GateResult, GateRow, SkippedModel
+    from modelcheck.results.gate import GateResult, GateRow, SkippedModel
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import SourceFile
 

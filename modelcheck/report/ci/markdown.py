@@ -9,11 +9,11 @@ from typing import Final
 from modelcheck.report import markdown, phrases
 from modelcheck.report.ci.problems import Problem, collect_problems
 from modelcheck.report.no_verdict import NoVerdict, no_verdict_text
-from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
 from modelcheck.report.trace_formats.mermaid import render_mermaid
 from modelcheck.report.trace_formats.trace_selection import select_trace
+from modelcheck.results.outcome import Outcome, OverallVerdict
 from modelcheck.source.span import SourceFile
 
 _PASSED_PREFIX: Final = "- "

@@ -14,7 +14,7 @@ from modelcheck.report.notes import python_tier_note
 from modelcheck.report.step_table import format_step
 from modelcheck.report.traces.call_stack import stack_lines
 from modelcheck.report.traces.events import event_lines, visible_changes
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
+from modelcheck.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Trace, format_binding
 from modelcheck.source.frozen import frozen
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from modelcheck.ir.module import Module, Typed
     from modelcheck.report.no_verdict import NoVerdict
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
     from modelcheck.source.diagnostic import Diagnostic
     from modelcheck.source.span import Span
 

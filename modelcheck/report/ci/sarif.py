@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from modelcheck.report.json_values import Json
     from modelcheck.report.no_verdict import NoVerdict
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
     from modelcheck.source.span import Span
 
 _SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"

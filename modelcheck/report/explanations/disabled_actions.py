@@ -15,7 +15,7 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from modelcheck.semantics.results.state_analysis import DisabledAction
+    from modelcheck.results.state_analysis import DisabledAction
 
 
 def disabled_action_lines(

@@ -13,7 +13,7 @@ from modelcheck.ir.module import Module
 from modelcheck.report.explanations.source_text import source_text, truncate
 from modelcheck.report.json_values import Json
 from modelcheck.report.phrases import binding_lead, steps_text
-from modelcheck.semantics.results import vacuity
+from modelcheck.results import vacuity
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.span import SourceFile, Span
 

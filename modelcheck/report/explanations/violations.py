@@ -37,11 +37,11 @@ from modelcheck.report.terminal import wrap_words
 from modelcheck.report.traces.call_stack import stack_lines
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import ABSENT, diff_states
+from modelcheck.results.state_analysis import Clause, FalseGuard
+from modelcheck.results.verdict import PropertyResult, RefinementViolation, Violated
 from modelcheck.semantics import state_measures, truth_explanation
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds, enumerate_bindings
-from modelcheck.semantics.results.state_analysis import Clause, FalseGuard
-from modelcheck.semantics.results.verdict import PropertyResult, RefinementViolation, Violated
 from modelcheck.semantics.trace import Binding, State, Trace, format_binding
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import escape_controls

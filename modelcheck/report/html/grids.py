@@ -6,10 +6,10 @@ from typing import assert_never
 
 from modelcheck.report import classification
 from modelcheck.report.html.render import render_template
-from modelcheck.report.results.classification import Classification
-from modelcheck.report.results.sweep import CellVerdict, Sweep, SweepCell
 from modelcheck.report.sweep import grid_rows, legend_lines, point_text, sweep_text
 from modelcheck.report.terminal import RenderOptions
+from modelcheck.results.classification import Classification
+from modelcheck.results.sweep import CellVerdict, Sweep, SweepCell
 from modelcheck.source.frozen import frozen
 
 

@@ -21,12 +21,12 @@ from modelcheck.report.html.state_phrases import (
     join_phrases,
     value_phrases,
 )
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.semantics import truth_explanation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.interpreter.transition_system import claim_env, successors
 from modelcheck.semantics.ltl import ground_claim
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import State, Trace
 
 _MAX_PHRASES: Final = 3

@@ -12,6 +12,7 @@ from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.values import MapValue, Value, format_value, sorted_canonically
 from modelcheck.report import phrases
+from modelcheck.report.diagrams.data_flow import fields_read
 from modelcheck.report.explanations import liveness
 from modelcheck.report.explanations.disabled_actions import disabled_action_lines
 from modelcheck.report.explanations.vacuity import (
@@ -34,9 +35,7 @@ from modelcheck.report.html.view_model import (
     VerdictView,
 )
 from modelcheck.report.notes import cut_short_text, dead_code_lines, python_tier_note
-from modelcheck.report.processes.data_flow import fields_read
 from modelcheck.report.profile import profile_tables, summary_rows
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.step_table import format_step
 from modelcheck.report.terminal import LabeledRows, RenderOptions
 from modelcheck.report.text.check import add_statistics, titled_report
@@ -48,8 +47,9 @@ from modelcheck.report.text.prove import (
 )
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, select_walks
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import StuckInstance
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.vacuity import StuckInstance
 from modelcheck.semantics.trace import Binding, Trace, format_binding
 
 _TEXT_WIDTH = 90

@@ -14,13 +14,13 @@ from modelcheck.ir.traversal import walk
 from modelcheck.ir.types import MapType, SetType, SortType
 from modelcheck.ir.values import Value
 from modelcheck.passes.effects import block_effects
+from modelcheck.report.diagrams.locations import collection_items, is_scalar, scalar_entries
 from modelcheck.report.explanations.violations import Line, explanation_lines
-from modelcheck.report.processes.locations import collection_items, is_scalar, scalar_entries
 from modelcheck.report.traces.loop_activity import deadlocked_tasks
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.interpreter.environment import ActionDisabled, Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.interpreter.transition_system import enumerate_bindings, named_fields
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, State
 from modelcheck.semantics.truth_explanation import explain_expr
 from modelcheck.source.frozen import frozen

@@ -26,10 +26,10 @@ from modelcheck.report.notes import (
     python_tier_note,
     sharding_rows,
 )
-from modelcheck.report.results.outcome import Outcome, OverallVerdict
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, table_lines, wrap_words
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.outcome import Outcome, OverallVerdict
+from modelcheck.results.verdict import Result
 from modelcheck.semantics.trace import format_binding
 from modelcheck.source.quoting import escape_controls
 

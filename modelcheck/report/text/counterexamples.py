@@ -25,7 +25,7 @@ from modelcheck.report.terminal import LabeledRows, RenderOptions, Style, wrap_w
 from modelcheck.report.traces.events import hidden_fields
 from modelcheck.report.traces.loop_activity import deadlocked_tasks
 from modelcheck.report.traces.record_display import readable_records
-from modelcheck.semantics.results.verdict import LassoLoop, PropertyResult, Violated
+from modelcheck.results.verdict import LassoLoop, PropertyResult, Violated
 from modelcheck.semantics.trace import Trace, format_binding
 from modelcheck.source.frozen import frozen
 
@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.state_analysis import DisabledAction
+    from modelcheck.results.outcome import Outcome
+    from modelcheck.results.state_analysis import DisabledAction
 
 _MAX_BLOCKED: Final = 12
 """With more entries than this, each guard is shown for only the first process that it blocks."""
@@ -74,7 +74,7 @@ class _TraceSection:
         # A deadlock or a lasso depends on every guard, so none of its steps is unrelated.
         claim = next((claim for claim in module.invariants() if claim.name == self.name), None)
         if claim and trace.depth > MAX_UNELIDED_STEPS and not options.is_full:
-            from modelcheck.report.processes.data_flow import unrelated_steps  # slow to load
+            from modelcheck.report.diagrams.data_flow import unrelated_steps  # slow to load
 
             with suppress(Exception):  # Then every step counts.
                 unrelated = unrelated_steps(module, outcome.sources, trace, claim.function)

@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING
 
 from modelcheck.report import markdown
 from modelcheck.report.phrases import count_text
-from modelcheck.report.results.outcome import Outcome, filter_outcome
 from modelcheck.report.terminal import RenderOptions, Style, table_lines
 from modelcheck.report.text.plain import plain_text
+from modelcheck.results.outcome import Outcome, filter_outcome
 from modelcheck.source.explanation_faults import optional_explanation
 from modelcheck.source.quoting import escape_controls, shell_quote
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from modelcheck.report.results.gate import GateResult, GateRow
+    from modelcheck.results.gate import GateResult, GateRow
 
 _HEADER = ("spec", "model", "result", "states", "orbits", "time", "")
 _CELL_LIMIT = 2_000

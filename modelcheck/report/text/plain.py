@@ -16,8 +16,8 @@ from modelcheck.source.quoting import escape_controls
 
 if TYPE_CHECKING:
     from modelcheck.ir.module import Module, Typed
-    from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal import RenderOptions
+    from modelcheck.results.outcome import Outcome
     from modelcheck.semantics.trace import Trace
 
 _NOTE: Final = "note: this report has no explanations, because of an internal error"

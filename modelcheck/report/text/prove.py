@@ -16,8 +16,8 @@ from modelcheck.report.step_table import step_table
 from modelcheck.report.terminal import LabeledRows, RenderOptions, Style
 from modelcheck.report.text.counterexamples import lasso_blocks, violation_head
 from modelcheck.report.text.result_line import recheck_result
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.proof import (
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.proof import (
     BOUNDS_LEMMA_PREFIX,
     TOTALITY_LEMMA_PREFIX,
     ClaimProof,
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from modelcheck.ir.module import Module
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.proof import (
+    from modelcheck.results.outcome import Outcome
+    from modelcheck.results.proof import (
         AssumptionNecessity,
         Certificate,
         CounterexampleToInduction,

@@ -16,10 +16,10 @@ from modelcheck.report.text.plain import steps_or_plain
 from modelcheck.report.traces.choice_labels import ChoiceLabeler, choice_lines
 from modelcheck.report.traces.record_display import readable_records
 from modelcheck.report.traces.state_diff import diff_states
+from modelcheck.results.state_analysis import DisabledAction
 from modelcheck.semantics.interpreter.domains import bounds_violation
 from modelcheck.semantics.interpreter.environment import EvaluationError
 from modelcheck.semantics.interpreter.transition_system import claim_holds
-from modelcheck.semantics.results.state_analysis import DisabledAction
 from modelcheck.semantics.trace import Binding, State, Step, Trace, format_binding
 from modelcheck.source.frozen import frozen
 

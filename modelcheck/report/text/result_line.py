@@ -36,9 +36,9 @@ from modelcheck.report.phrases import (
     states_text,
     violation_title,
 )
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions, Style, display_width
-from modelcheck.semantics.results.verdict import Reason, RecheckResult
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Reason, RecheckResult
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.quoting import escape_controls
 

@@ -22,8 +22,8 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from modelcheck.report.results.outcome import Outcome
-    from modelcheck.semantics.results.analyses import GraphEdge, GraphMark, GraphNode, StateGraph
+    from modelcheck.results.analyses import GraphEdge, GraphMark, GraphNode, StateGraph
+    from modelcheck.results.outcome import Outcome
     from modelcheck.semantics.trace import State, Step
 
 

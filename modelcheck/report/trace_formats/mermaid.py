@@ -9,12 +9,12 @@ from textwrap import wrap
 from typing import Final
 
 from modelcheck.ir.values import aliased
+from modelcheck.report.diagrams import lanes
+from modelcheck.report.diagrams.attribution import Attribution
+from modelcheck.report.diagrams.interaction import Interaction
+from modelcheck.report.diagrams.messages import Message, drawn_messages
+from modelcheck.report.diagrams.step_facts import StepAnalyser
 from modelcheck.report.phrases import cycle_shift_text
-from modelcheck.report.processes import lanes
-from modelcheck.report.processes.attribution import Attribution
-from modelcheck.report.processes.interaction import Interaction
-from modelcheck.report.processes.messages import Message, drawn_messages
-from modelcheck.report.processes.step_facts import StepAnalyser
 from modelcheck.report.step_rows import MAX_CHANGES, StepRow, step_rows
 from modelcheck.report.trace_formats.trace_selection import SelectedTrace, step_text
 from modelcheck.report.traces.events import event_text, exception_lines

@@ -13,7 +13,7 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from modelcheck.report.results.outcome import Outcome
+    from modelcheck.results.outcome import Outcome
 
 
 @frozen(slots=True)

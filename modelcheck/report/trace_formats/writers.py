@@ -14,8 +14,8 @@ from modelcheck.source.quoting import escape_controls
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from modelcheck.report.results.outcome import Outcome
     from modelcheck.report.terminal import RenderOptions
+    from modelcheck.results.outcome import Outcome
     from modelcheck.source.span import SourceFile
 
 

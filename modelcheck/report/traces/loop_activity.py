@@ -18,8 +18,8 @@ from typing import Final
 
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.traces.state_diff import common_prefix_length
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.loop_activity import Line, Turn, Wait
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Step
 from modelcheck.source.quoting import escape_controls
 

@@ -29,7 +29,7 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.loader.user_modules import is_component_module
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results.verdict import Result
 
 _ROOTS: Final = frozenset({"action", "process"})
 """The decorators of the functions at which the walk starts."""

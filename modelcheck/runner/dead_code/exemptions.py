@@ -34,13 +34,13 @@ from modelcheck.loader.syntax.traversal import (
     of_type,
     walk,
 )
+from modelcheck.results.verdict import Result
 from modelcheck.runner.dead_code.call_graph import (
     CallGraph,
     Definition,
     line_range,
     mentioned_names,
 )
-from modelcheck.semantics.results.verdict import Result
 
 _ASSERTIONS: Final = frozenset({"AssertionError", "NotImplementedError", "assert_never", "fail"})
 """The names that mark a statement as meant to be unreachable."""

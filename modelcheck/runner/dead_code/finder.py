@@ -52,7 +52,8 @@ from modelcheck.loader.syntax.traversal import (
     walk,
 )
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.runner.cross_check import silenced
+from modelcheck.results.verdict import Advice, DeadCode, Limits, Result
+from modelcheck.runner.cross_check.comparison import silenced
 from modelcheck.runner.dead_code.call_graph import (
     CallGraph,
     Definition,
@@ -61,7 +62,6 @@ from modelcheck.runner.dead_code.call_graph import (
 )
 from modelcheck.runner.dead_code.exemptions import Exemptions, Switches, is_assertion
 from modelcheck.runner.drivers.searched import Searched
-from modelcheck.semantics.results.verdict import Advice, DeadCode, Limits, Result
 
 _GUARDS: Final = frozenset({"require", "oneof"})
 _INEXACT_CALLS: Final = frozenset({"any", "all", "next", "print", "debug", "info", "warning"})

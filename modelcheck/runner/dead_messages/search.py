@@ -32,6 +32,10 @@ from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, symmetry_group
 from modelcheck.ir.claims import STUCK, ClaimKind
 from modelcheck.ir.module import Module, Typed
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver, stop_reason
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.slowdown import Cause
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import Advice, Inconclusive, Reason, Result
 from modelcheck.runner.dead_messages.monotonicity import Readers
 from modelcheck.runner.dead_messages.networks import Unfit, is_decided
 from modelcheck.runner.dead_messages.sampling import Networks, choose_networks, count_members
@@ -41,10 +45,6 @@ from modelcheck.runner.drivers.native_counterexamples import HitLocation, Result
 from modelcheck.runner.drivers.native_search import NativeSearch, SafetySearch
 from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.slowdown import Cause
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import Advice, Inconclusive, Reason, Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen

@@ -37,6 +37,14 @@ from modelcheck.liveness.early_detection import EarlyCheck, EarlyDetection
 from modelcheck.liveness.native.compilation import LivenessCode
 from modelcheck.liveness.result import LivenessMemo, LivenessResult, merge_results
 from modelcheck.liveness.safety_vacuity import packed_wasteful_ghosts
+from modelcheck.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
+from modelcheck.results.verdict import (
+    Inconclusive,
+    Reason,
+    Result,
+    Violated,
+    withdraw,
+)
 from modelcheck.runner.drivers.native_counterexamples import ResultBuilder
 from modelcheck.runner.drivers.native_search import LEVEL_COST, NativeSearch, SafetySearch
 from modelcheck.runner.drivers.searched import (
@@ -50,14 +58,6 @@ from modelcheck.runner.drivers.searched import (
 )
 from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown, merge_slowdowns
-from modelcheck.semantics.results.verdict import (
-    Inconclusive,
-    Reason,
-    Result,
-    Violated,
-    withdraw,
-)
 from modelcheck.semantics.trace import State
 from modelcheck.source.frozen import frozen
 

@@ -39,9 +39,9 @@ from modelcheck.liveness.safety_vacuity import (
     vacuity_diagnostics,
     with_vacuity_advice,
 )
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 

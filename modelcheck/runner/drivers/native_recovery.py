@@ -27,7 +27,7 @@ from modelcheck.limits import Prefix
 from modelcheck.liveness import stuck_instances as stuck
 from modelcheck.liveness.native.recovery import NativeRecoveryGraph
 from modelcheck.liveness.recovery import check_recovery
-from modelcheck.semantics.results.verdict import Advice, Reason, Result
+from modelcheck.results.verdict import Advice, Reason, Result
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

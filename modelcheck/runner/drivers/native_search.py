@@ -48,7 +48,7 @@ from modelcheck.liveness.acyclic.verdicts import confirm_stuck_states
 from modelcheck.liveness.early_detection import EarlyCheck
 from modelcheck.liveness.native.compilation import LivenessCode
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.semantics.trace import State
 from modelcheck.source.frozen import frozen
 

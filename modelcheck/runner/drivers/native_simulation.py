@@ -36,10 +36,10 @@ from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Typed
 from modelcheck.limits import ProgressObserver
+from modelcheck.results.slowdown import Cause
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.runtime.structure import PyObject
-from modelcheck.semantics.results.slowdown import Cause
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_SUCCESSORS: Final = 1 << 12
 """A state with more successors is expanded by the Python engine."""

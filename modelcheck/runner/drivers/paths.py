@@ -32,14 +32,14 @@ from modelcheck.host.supervisor import Child, ChildCrash, single_call, start_env
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, Progress, stop_reason
 from modelcheck.liveness.checker import inconclusive_liveness
-from modelcheck.runner import spec_loading
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Inconclusive,
     Reason,
     Result,
     relative_to_constraints,
     withdraw,
 )
+from modelcheck.runner import spec_loading
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Trace
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.quoting import quote_names

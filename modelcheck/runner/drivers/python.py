@@ -39,6 +39,9 @@ from modelcheck.liveness.safety_vacuity import (
 )
 from modelcheck.liveness.stuck_states import StuckStates
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers.searched import (
     Searched,
     SearchTree,
@@ -46,9 +49,6 @@ from modelcheck.runner.drivers.searched import (
     StoredSearch,
     Visited,
 )
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import State
 
 _EARLY_CHECK_STEPS: Final = 1 << 14

@@ -59,6 +59,16 @@ from modelcheck.liveness.safety_vacuity import SAMPLE_SIZE, packed_wasteful_ghos
 from modelcheck.passes.effects import unused_ghosts
 from modelcheck.passes.liveness_to_safety import obligations
 from modelcheck.passes.shift_normalisation import normalise_shifts
+from modelcheck.results.slowdown import Effect, Slowdown, merge_slowdowns
+from modelcheck.results.verdict import (
+    Completeness,
+    Inconclusive,
+    PropertyResult,
+    Reason,
+    Result,
+    Sharding,
+    Symmetry,
+)
 from modelcheck.runner.drivers.native_counterexamples import ResultBuilder
 from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.drivers.searched import (
@@ -70,16 +80,6 @@ from modelcheck.runner.drivers.searched import (
     Visited,
 )
 from modelcheck.semantics.interpreter.environment import Presumptions
-from modelcheck.semantics.results.slowdown import Effect, Slowdown, merge_slowdowns
-from modelcheck.semantics.results.verdict import (
-    Completeness,
-    Inconclusive,
-    PropertyResult,
-    Reason,
-    Result,
-    Sharding,
-    Symmetry,
-)
 
 
 def check_sharded(

@@ -12,8 +12,8 @@ from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.random_walk import SimulationOptions, Stepper, run_random_walks
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, ProgressObserver, stop_reason
 from modelcheck.liveness.checker import inconclusive_liveness
+from modelcheck.results.verdict import Method, Reason, Result
 from modelcheck.runner.drivers.python import empty_result
-from modelcheck.semantics.results.verdict import Method, Reason, Result
 
 
 def simulate(

@@ -2,7 +2,7 @@
 
 A hunt (`mc check --hunt`) looks for bugs with many short searches, its *jobs*. A spec that the
 compiler rejects runs on the Python tier, which is slow, but it may have an *accelerator*: a
-compiled stand-in (see `runner/accelerated_search.py`). `hunt/driver.py` then uses `AcceleratedJobs`
+compiled stand-in (see `runner/accelerator/search.py`). `hunt/driver.py` then uses `AcceleratedJobs`
 in place of `NativeJobs`, whose interface it has.
 
 Only the tier defines what the spec means. So however `run` ends, the tally must not keep a trace
@@ -27,10 +27,10 @@ from modelcheck.engines.native.jit.tiered_compilation import SharedCode
 from modelcheck.engines.options import EngineOptions
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.runner.drivers.interpreted_accelerator import HAND_OVERS, interpreted
-from modelcheck.runner.drivers.tier_replay import TierReplay
+from modelcheck.results.verdict import LassoLoop, Violated
+from modelcheck.runner.accelerator.interpreted import HAND_OVERS, interpreted
+from modelcheck.runner.accelerator.tier_replay import TierReplay
 from modelcheck.runner.hunt.native_jobs import NativeJobs
-from modelcheck.semantics.results.verdict import LassoLoop, Violated
 
 
 class AcceleratedJobs:

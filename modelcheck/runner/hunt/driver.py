@@ -30,14 +30,14 @@ from modelcheck.ir.claims import IMPLICIT_CLAIMS, STUCK, ClaimKind
 from modelcheck.limits import STOP_EXCEPTIONS, CancelledError, Deadline, StageProgress, stop_reason
 from modelcheck.liveness.lasso_validation import validate_lasso
 from modelcheck.passes.parameter_tracking import monotonic_positions
+from modelcheck.results import verdict as verdicts
+from modelcheck.results.slowdown import Effect, Slowdown
+from modelcheck.results.verdict import PropertyResult, Reason, Result, Violated
 from modelcheck.runner import engine_selection
-from modelcheck.runner.cross_check import cross_check
+from modelcheck.runner.cross_check.comparison import cross_check
 from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.hunt.stuttering import FairStuttering
 from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
-from modelcheck.semantics.results import verdict as verdicts
-from modelcheck.semantics.results.slowdown import Effect, Slowdown
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Result, Violated
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 

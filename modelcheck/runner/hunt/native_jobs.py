@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from modelcheck.engines.native.abi.state_layout import Layout
     from modelcheck.engines.options import EngineOptions
     from modelcheck.engines.python.loaded_spec import Program
-    from modelcheck.semantics.results.slowdown import Slowdown
+    from modelcheck.results.slowdown import Slowdown
     from modelcheck.semantics.trace import State
 
 _NODE_WORDS: Final = 1 << 20

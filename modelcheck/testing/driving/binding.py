@@ -24,11 +24,11 @@ from modelcheck.ir.values import Value
 from modelcheck.lang import Spec
 from modelcheck.lang.lazy_annotations import signature_of
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.structure import PyObject, leaf_text
 from modelcheck.source.quoting import did_you_mean, escape_controls
 from modelcheck.testing.driving.driver import REFUSES, Drives
 from modelcheck.testing.driving.errors import DriverError, driver_error
 from modelcheck.testing.driving.graph import START
+from modelcheck.tier_runtime.structure import PyObject, leaf_text
 
 _Expected = TypeVar("_Expected")
 CHOICES: Final = "choices"

@@ -12,12 +12,12 @@ from typing import Any
 
 from modelcheck.ir import values as val
 from modelcheck.ir.module import Module
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.quoting import did_you_mean, escape_controls
 from modelcheck.testing.driving import binding
 from modelcheck.testing.driving.driver import Drives
 from modelcheck.testing.driving.errors import DriverError
 from modelcheck.testing.driving.graph import Belief, Call, Graph, Node, format_calls
+from modelcheck.tier_runtime.structure import PyObject
 
 Row = tuple[str, str]
 """A label and its text, in a report."""

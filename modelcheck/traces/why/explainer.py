@@ -12,9 +12,9 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.ir.temporal import Temporal
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, stop_reason
-from modelcheck.semantics.results.analyses import NecessaryStep, TraceAnalysis
-from modelcheck.semantics.results.analyses import PointOfNoReturn as ReportedPoint
-from modelcheck.semantics.results.verdict import Limits, PropertyResult, Reason, Violated
+from modelcheck.results.analyses import NecessaryStep, TraceAnalysis
+from modelcheck.results.analyses import PointOfNoReturn as ReportedPoint
+from modelcheck.results.verdict import Limits, PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.traces.shifted_traces import normalise_counterexample
 from modelcheck.traces.why import avoidability, delta_debugging, oracles

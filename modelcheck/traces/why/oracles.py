@@ -17,8 +17,8 @@ from modelcheck.ir.temporal import Temporal
 from modelcheck.liveness.lasso_validation import LassoEvaluator
 from modelcheck.liveness.recovery import Condition, ForwardSearch, RecoveryCondition, future_of
 from modelcheck.liveness.stuck_instances import describe_stuck, progress_conditions
-from modelcheck.semantics.results.analyses import StarvedAction
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
+from modelcheck.results.analyses import StarvedAction
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.traces.safety_monitor import SafetyMonitor

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.limits import TimeLimitExceeded
 
 CLUB = """

@@ -14,7 +14,7 @@ import pytest
 from modelcheck import CheckError, conform
 from modelcheck.api import conform as conform_module
 from modelcheck.api.worker import handle_request
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 
 LOCK = '''
 from typing import Annotated

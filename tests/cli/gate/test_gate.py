@@ -25,8 +25,8 @@ from modelcheck.cli.main import run
 from modelcheck.gate import runner
 from modelcheck.gate.job import Job
 from modelcheck.gate.runner import run_job
-from modelcheck.report.results.gate import GateRow
-from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.results.gate import GateRow
+from modelcheck.results.verdict import Limits, Reason
 
 MC = str(Path(sys.executable).with_name("mc"))
 

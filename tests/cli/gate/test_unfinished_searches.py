@@ -17,7 +17,7 @@ from support.sample_specs import FULL_MANIFEST, MANIFEST, SPEC, replace_once, wr
 
 from modelcheck.cli.main import run
 from modelcheck.gate import budgeted_search, runner
-from modelcheck.semantics.results.verdict import Advice, Reason, Result, withdraw
+from modelcheck.results.verdict import Advice, Reason, Result, withdraw
 
 BILLING = """
 from modelcheck import Spec, action, invariant, variant

@@ -261,7 +261,7 @@ def test_bmc_is_inconclusive_when_the_memory_limit_cancels_z3_during_a_lasso_sea
 
     monkeypatch.setattr("modelcheck.proofs.bmc.liveness.LassoSearch", cancel)
     monkeypatch.setattr(
-        "modelcheck.proofs.bmc.command.memory_watchdog", lambda _: nullcontext(lambda: is_full)
+        "modelcheck.commands.bmc.memory_watchdog", lambda _: nullcontext(lambda: is_full)
     )
     assert run(["bmc", "s.py::Starving"]) == 20
 

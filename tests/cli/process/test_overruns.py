@@ -97,7 +97,7 @@ def test_a_killed_liveness_check_keeps_its_lassos(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("words", "last_phase"),
     [
-        (["bmc", "--keep-going", "--max-depth", "2"], "proofs.bmc.command._check_liveness"),
+        (["bmc", "--keep-going", "--max-depth", "2"], "commands.bmc._check_liveness"),
         (["prove", "--time", "1h"], "proofs.prove.attempt.ProofTask.certify"),
     ],
 )

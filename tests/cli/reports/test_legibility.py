@@ -12,7 +12,7 @@ import pytest
 from modelcheck.api.result import render_report
 from modelcheck.commands.check.command import check
 from modelcheck.ir.values import MapValue, Record, Value, format_value
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from modelcheck.report.markdown import (
     markdown_table,
 )
 from modelcheck.report.no_verdict import NoVerdict, NoVerdictReason
-from modelcheck.report.results.gate import GateResult, GateRow
 from modelcheck.report.text.gate import gate_markdown
+from modelcheck.results.gate import GateResult, GateRow
 
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
 GITHUB_LIMIT = 65_536

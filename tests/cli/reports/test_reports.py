@@ -119,7 +119,7 @@ def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
     [
         ("check room.py", "modelcheck.commands.check.command.search_and_cross_check"),
         ("simulate room.py", "modelcheck.commands.simulate.run_simulation"),
-        ("bmc room.py", "modelcheck.proofs.bmc.command.run_bmc"),
+        ("bmc room.py", "modelcheck.commands.bmc.run_bmc"),
         ("prove room.py", "modelcheck.commands.prove.command.for_each_spec"),
         ("sweep room.py -p Lamp=1..2", "modelcheck.commands.sweep.check"),
         ("gate room.py --workers 1 --fresh", "modelcheck.gate.runner.run_job"),

@@ -9,8 +9,8 @@ from typing import Final
 import pytest
 from support.fixtures import ABANDONS_TASKS, Mc, Write
 
+from modelcheck.results.verdict import Limits
 from modelcheck.runner import shown_expressions
-from modelcheck.semantics.results.verdict import Limits
 
 pytestmark = ABANDONS_TASKS
 

@@ -16,7 +16,7 @@ from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 if TYPE_CHECKING:
-    from modelcheck.semantics.results.analyses import StateGraph
+    from modelcheck.results.analyses import StateGraph
 
 LIBRARY: Final = Path(__file__).parents[3] / "specs"
 

@@ -12,7 +12,7 @@ import pytest
 from support.fixtures import Mc, Write
 
 from modelcheck.ir.values import Atom, BagValue, Record
-from modelcheck.report.processes.data_flow import unrelated_steps
+from modelcheck.report.diagrams.data_flow import unrelated_steps
 from modelcheck.report.step_table import ElidedSteps, elide_steps
 from modelcheck.report.traces.projection import parse_projection
 from modelcheck.runner.spec_loading import prepare_single_spec

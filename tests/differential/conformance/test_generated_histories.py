@@ -11,11 +11,11 @@ import pytest
 from support.fuzzing import example_count
 from support.oracles.brute_force_histories import Event, Invocation, Response
 
+from modelcheck.commands.conform import conform
 from modelcheck.conformance.blame.investigation import Investigation
-from modelcheck.conformance.command import conform
-from modelcheck.conformance.logs.assembly import assemble_entries
-from modelcheck.conformance.logs.ordering import order_events
-from modelcheck.conformance.logs.scanner import scan_json
+from modelcheck.conformance.reading.assembly import assemble_entries
+from modelcheck.conformance.reading.ordering import order_events
+from modelcheck.conformance.reading.scanner import scan_json
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.conformance.search.depth_first import ALL_RULES, NO_RULES, Rule
 from modelcheck.conformance.search.general import search
@@ -27,7 +27,7 @@ from modelcheck.lang import Disabled, require
 from modelcheck.lang.sequential import make_result, public_methods
 from modelcheck.logs.entries import CallStatus, LogFile
 from modelcheck.logs.events import StepPattern
-from modelcheck.semantics.results.state_analysis import Cause
+from modelcheck.results.state_analysis import Cause
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_split_history_conforms_if_each_key_is_linearizable"

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 import pytest
 from support.oracles import naive_log_guarantees as naive
 
-from modelcheck.conformance.guarantees import broadcast, consensus
-from modelcheck.conformance.guarantees import run as runs
-from modelcheck.conformance.guarantees.command import classify_logs
+from modelcheck.commands.classify.logs import classify_logs
+from modelcheck.conformance.classify import broadcast, consensus
+from modelcheck.conformance.classify import run as runs
 from modelcheck.conformance.request import ClassifyRequest
 
 if TYPE_CHECKING:

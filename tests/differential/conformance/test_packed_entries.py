@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from modelcheck.conformance.guarantees.command import classify_files, classify_logs
-from modelcheck.conformance.guarantees.extraction import Extractor
-from modelcheck.conformance.guarantees.identifiers import form_identifiers
-from modelcheck.conformance.logs.files import read_logs
+from modelcheck.commands.classify.logs import classify_files, classify_logs
+from modelcheck.conformance.classify.extraction import Extractor
+from modelcheck.conformance.classify.identifiers import form_identifiers
+from modelcheck.conformance.reading.files import read_logs
 from modelcheck.conformance.request import ClassifyRequest
 from modelcheck.logs.entries import PackedEntries
 from modelcheck.source.diagnostic import ConfigError

@@ -19,9 +19,9 @@ from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.engines.options import OptLevel
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.loader.syntax.iterator_locals import inline_iterators
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 SPEC: Final = """

@@ -24,9 +24,9 @@ from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.interpreter import transition_system as interpreter
-from modelcheck.semantics.results.verdict import Holds
 
 
 class Bound(NamedTuple):

@@ -23,9 +23,9 @@ from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.every_size.parameters.symbolic_parameters import analyse_symbolic_parameters
 from modelcheck.proofs.one_size.encoding.encoder import encode_system
 from modelcheck.proofs.smt.integers import UnboundedIntEncoding
+from modelcheck.results.verdict import Holds, Limits, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 pytestmark = pytest.mark.thorough_except(

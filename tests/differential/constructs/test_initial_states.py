@@ -31,13 +31,13 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.host.cache import Cache
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.native_simulation import NativeStepper
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Result
 
 pytestmark = pytest.mark.thorough_except(
     "test_simulation_starts_in_the_same_states_in_both_engines[different]",

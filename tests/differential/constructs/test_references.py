@@ -27,10 +27,10 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.one_size.encoding.encoder import encode_system
 from modelcheck.proofs.smt.integers import UnboundedIntEncoding
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.interpreter.transition_system import successors
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough_except("bodies6", "bodies7")

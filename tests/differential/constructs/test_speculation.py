@@ -10,9 +10,9 @@ from support.fixtures import Write
 import modelcheck
 from modelcheck.cli.main import run
 from modelcheck.commands.check.command import check
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Violated
 
 TICKETS: Final = """\
 from modelcheck import Spec, action, final, invariant, require

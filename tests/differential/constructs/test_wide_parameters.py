@@ -8,9 +8,9 @@ import pytest
 from support.engines import explore_native, load_program
 
 from modelcheck.engines.options import Options, OptLevel
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds
 
 pytestmark = pytest.mark.thorough_except("test_a_claim_takes_them_on_the_python_tier")
 

@@ -11,10 +11,10 @@ from support.oracles.semantics_comparison import SemanticsComparison
 from support.spec_library import cached_state_space, load_cached_file
 
 from modelcheck.engines.options import OptLevel
+from modelcheck.results.verdict import Limits, Statistics, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Limits, Statistics, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_layered_spec_has_the_orbits_of_the_flat_spec[layered_broadcast]"

@@ -22,10 +22,10 @@ from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.one_size.encoding.encoder import encode_system
 from modelcheck.proofs.smt.integers import BitVectorEncoding
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 SPEC = """\

@@ -23,9 +23,9 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.symmetry_group import permute_state, symmetry_group
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
-from modelcheck.semantics.results.verdict import Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough_except(

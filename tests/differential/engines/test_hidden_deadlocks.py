@@ -10,10 +10,10 @@ from support.engines import explore_native, load_program, native_options
 
 from modelcheck.engines.native.search import hidden_deadlock
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.results.vacuity import MaskedDeadlock
+from modelcheck.results.verdict import Result, Violated
 from modelcheck.runner.drivers.native import explore as explore_natively
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.vacuity import MaskedDeadlock
-from modelcheck.semantics.results.verdict import Result, Violated
 from modelcheck.semantics.trace import State
 
 pytestmark = pytest.mark.thorough_except("many-Deadline")

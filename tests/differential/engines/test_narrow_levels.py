@@ -10,8 +10,8 @@ from modelcheck.engines.native.search.memory import MemoryBudget
 from modelcheck.engines.native.search.state_store import U64Array
 from modelcheck.engines.native.search.thread_pool import ThreadPool
 from modelcheck.engines.options import Options
+from modelcheck.results.verdict import Holds, Limits, Reason, Violated
 from modelcheck.runner.drivers import native
-from modelcheck.semantics.results.verdict import Holds, Limits, Reason, Violated
 
 SPEC = """
 from typing import Annotated

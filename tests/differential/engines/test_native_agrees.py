@@ -33,10 +33,10 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem, successors
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.host.cache import Cache
+from modelcheck.results.verdict import Limits
 from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
 pytestmark = pytest.mark.thorough_except("test_the_engines_report_the_same_first_exception[2]")

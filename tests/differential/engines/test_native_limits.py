@@ -21,13 +21,13 @@ from modelcheck.engines.native.jit.tiered_compilation import compile_spec
 from modelcheck.engines.options import Engine, EngineOptions, OptLevel
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP
 from modelcheck.host.cache import CACHE_DIR_ENV, Cache
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Limits, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Limits, Violated
 
 pytestmark = pytest.mark.thorough_except("test_any_number_of_claims_can_be_compiled[63-states]")
 

@@ -18,9 +18,9 @@ from support.oracles.brute_force_orbits import reachable_states
 
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.values import Atom, MapValue, Value
+from modelcheck.results.verdict import Result, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
-from modelcheck.semantics.results.verdict import Result, Violated
 
 pytestmark = pytest.mark.thorough_except("test_the_claims_hold_where_the_assumptions_do[3-1-0]")
 

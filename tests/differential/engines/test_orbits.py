@@ -20,11 +20,11 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.symmetry_group import symmetry_group
 from modelcheck.liveness.result import LivenessMemo
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Result
 from modelcheck.runner import spec_loading
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Result
 
 pytestmark = pytest.mark.thorough_except("two_phase_commit-parameters0-2-56-34")
 

@@ -16,11 +16,11 @@ from support.engines import explore_native, load_program, native_options
 from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.codegen.entry_points import compile_actions
 from modelcheck.engines.options import OptLevel
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Limits
 
 pytestmark = pytest.mark.thorough_except("test_checking_liveness_in_python_is_reported")
 

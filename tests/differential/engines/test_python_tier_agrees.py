@@ -24,9 +24,9 @@ from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough_except("test_generated_specs_agree[0]")

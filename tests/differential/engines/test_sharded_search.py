@@ -25,11 +25,11 @@ from support.oracles.sharded_comparison import (
 from modelcheck.engines.options import EngineOptions, Options, OptLevel
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.limits import Deadline, Progress, TimeLimitExceeded
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_limit_in_a_widening_is_explained",

@@ -16,13 +16,13 @@ from modelcheck.commands.check.command import check as check_file
 from modelcheck.engines.native.abi.bailouts import Bailout
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.engines.random_walk import SimulationOptions
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.native_simulation import simulate_natively
 from modelcheck.runner.drivers.python import explore as explore_in_python
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Result
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_local_counter_keeps_symmetry",

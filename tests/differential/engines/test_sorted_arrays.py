@@ -9,9 +9,9 @@ import pytest
 from support.engines import explore_native, load_program
 
 from modelcheck.engines.options import OptLevel
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Limits
 
 pytestmark = pytest.mark.thorough_except("all")
 

@@ -26,11 +26,11 @@ from modelcheck.ir.types import IntType, SetType
 from modelcheck.limits import Deadline
 from modelcheck.proofs.prove.explicit.native_reachable_states import all_native_states
 from modelcheck.proofs.prove.explicit.state_enumeration import states_within_constraints
+from modelcheck.results.verdict import Holds, Limits, Violated
 from modelcheck.runner.drivers.native import explore as explore_natively
 from modelcheck.runner.drivers.native_simulation import simulate_natively
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.semantics.results.verdict import Holds, Limits, Violated
 
 pytestmark = pytest.mark.thorough_except("Replication")
 

@@ -13,10 +13,10 @@ from support.sample_specs import replace_once
 from modelcheck.cli.main import run
 from modelcheck.engines.options import OptLevel
 from modelcheck.engines.random_walk import SimulationOptions
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 from modelcheck.runner.drivers.native_simulation import NativeStepper
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_state_with_only_excluded_steps_is_no_deadlock", "test_bmc_respects_step_constraints[3]"

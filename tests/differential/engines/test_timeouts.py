@@ -19,10 +19,10 @@ from modelcheck.engines.python.transition_system import successors
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.text.replay import refusal_lines
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import build_program
 from modelcheck.semantics.interpreter import transition_system as interpreter
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.semantics.trace import State, Step
 from modelcheck.traces.disabled_actions import explain_refused_step
 

@@ -15,9 +15,9 @@ from support.engines import explore_native, load_program
 
 from modelcheck.ir.expr import Expr
 from modelcheck.passes.coverage_instrumentation import instrument_claims
+from modelcheck.results.vacuity import UnreachedClause
+from modelcheck.results.verdict import Holds, Result
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.vacuity import UnreachedClause
-from modelcheck.semantics.results.verdict import Holds, Result
 from modelcheck.source.span import Span
 
 pytestmark = pytest.mark.thorough_except("test_a_claim_holds_whatever_replaces_a_vacuous_clause")

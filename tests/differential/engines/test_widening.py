@@ -24,12 +24,12 @@ from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.limits import Deadline, TimeLimitExceeded
 from modelcheck.proofs.prove.explicit.native_reachable_states import all_native_states
 from modelcheck.proofs.prove.explicit.state_enumeration import states_within_constraints
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.drivers.native import explore as explore_natively
 from modelcheck.runner.drivers.native_simulation import simulate_natively
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Limits, Reason
 
 pytestmark = pytest.mark.thorough_except("test_simulation_and_reachable_states_widen_too")
 

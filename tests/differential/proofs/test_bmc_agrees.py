@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from support.spec_library import BOUNDED_SPECS, load_cached_file, main_spec_name, variant_names
 
+from modelcheck.commands.bmc import run_bmc
 from modelcheck.engines.options import EngineOptions
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.proofs.bmc.command import run_bmc
+from modelcheck.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, applicable_parameters, prepare_spec
-from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 
 pytestmark = pytest.mark.thorough_except("perfect_links::WeaklyFairLink")
 

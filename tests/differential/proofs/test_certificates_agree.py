@@ -28,8 +28,8 @@ from modelcheck.proofs.prove.stored.recheck import recheck_certificate
 from modelcheck.proofs.smt.smtlib import check_script, to_smtlib
 from modelcheck.proofs.smt.solver import Sat, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, z3
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.proof import InductionProof
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import InductionProof
 
 pytestmark = pytest.mark.thorough_except(
     "two_phase_commit-for_all3-QF_BV",

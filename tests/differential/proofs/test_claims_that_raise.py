@@ -14,12 +14,13 @@ import pytest
 from support.certificates import all_obligations
 from support.fixtures import Write
 
+from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.prove.command import prove_all
-from modelcheck.proofs.bmc.command import run_bmc
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Limits, Result, Verdict, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
@@ -28,7 +29,6 @@ from modelcheck.runner.spec_loading import (
     load_target,
     prepare_spec,
 )
-from modelcheck.semantics.results.verdict import Holds, Limits, Result, Verdict, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_bmc_reports_the_same_exceptions_as_the_python_engine[final_states]"

@@ -15,10 +15,10 @@ from support.oracles.first_order_comparison import load_finite_instance
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Limits, Violated
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Limits, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_the_transition_relation_of_a_known_trap_matches_the_python_engine[constant_keys_out_of_bounds]",

@@ -33,15 +33,15 @@ from modelcheck.proofs.prove.stored.manifest_proofs import reprove
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
 from modelcheck.proofs.smt.solver import Sat, Solver
 from modelcheck.proofs.smt.terms import iff, neg
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import Hints
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.spec_loading import (
     load_target,
     prepare_single_spec,
     prepare_spec,
     resolve_single_target,
 )
-from modelcheck.semantics.results.proof import Hints
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 from modelcheck.source.diagnostic import ConfigError
 
 pytestmark = pytest.mark.thorough_except(

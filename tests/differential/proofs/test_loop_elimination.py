@@ -10,13 +10,13 @@ from support.oracles.first_order_comparison import load_finite_instance
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.every_size.proof_form.loop_elimination import Elimination
 from modelcheck.proofs.every_size.proof_form.pipeline import proof_form
+from modelcheck.results.proof import LoopForm
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.interpreter.transition_system import (
     normal_successors,
     reachable_steps,
     successors,
 )
-from modelcheck.semantics.results.proof import LoopForm
 
 ELIMINATION = Elimination(LoopForm.UNROLLED_CONSTANTS, symbolic={"SYMBOLIC"})
 HEADER = """

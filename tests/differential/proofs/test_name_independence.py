@@ -11,10 +11,11 @@ from typing import Final
 import pytest
 from support.fixtures import Write
 
+from modelcheck.commands.bmc import run_bmc
 from modelcheck.commands.prove.command import prove_all
-from modelcheck.proofs.bmc.command import run_bmc
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
@@ -23,7 +24,6 @@ from modelcheck.runner.spec_loading import (
     load_target,
     prepare_spec,
 )
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_bmc_finds_the_counterexamples_of_the_python_engine[action_as_the_start]"

@@ -19,10 +19,7 @@ from modelcheck.engines.sharded.coordinator import Coordinator
 from modelcheck.engines.sharded.store import checkpoint
 from modelcheck.liveness.acyclic import topological_sort
 from modelcheck.liveness.native import checker
-from modelcheck.runner.drivers.native import explore
-from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Holds,
     Inconclusive,
     Limits,
@@ -30,6 +27,9 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Violated,
 )
+from modelcheck.runner.drivers.native import explore
+from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.spec_loading import prepare_single_spec
 
 SPECS: Final = Path(__file__).parents[1] / "specs" / "liveness" / "acyclic.py"
 NATIVE: Final = native_options(opt_level=OptLevel.NONE)

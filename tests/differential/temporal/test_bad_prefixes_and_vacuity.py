@@ -23,6 +23,8 @@ from support.sample_specs import replace_once
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.report.explanations.vacuity import vacuity_trace
+from modelcheck.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.ltl import (
@@ -39,8 +41,6 @@ from modelcheck.semantics.ltl import (
     is_refuted,
     satisfies,
 )
-from modelcheck.semantics.results.vacuity import ForcedFault, NoFairBehaviour, UnsatisfiedPremise
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from modelcheck.semantics.trace import Trace
 
 pytestmark = pytest.mark.thorough_except(

@@ -17,10 +17,10 @@ from modelcheck.liveness.automata.conjuncts import conjuncts
 from modelcheck.liveness.lasso_validation import confirm_bad_prefix, validate_lasso
 from modelcheck.liveness.native import checker
 from modelcheck.liveness.quotient import selection
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.python import explore
 from modelcheck.semantics import ltl
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 ALL: Final = Options(keep_going=True)
 SEATS: Final = 9

@@ -6,8 +6,8 @@ import pytest
 from support.engines import load_program, native_options
 
 from modelcheck.engines.options import Options
+from modelcheck.results.verdict import Holds, Limits, Reason
 from modelcheck.runner.drivers import native, python
-from modelcheck.semantics.results.verdict import Holds, Limits, Reason
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_long_search_stops_in_the_level_of_a_stuck_state[symmetry]"

@@ -23,8 +23,7 @@ from modelcheck.limits import Deadline, Prefix, TimeLimitExceeded
 from modelcheck.liveness.automata.graph import StateLasso
 from modelcheck.liveness.early_detection import EarlyDetection
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.runner.drivers import native, python
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     NO_LIMITS,
     Holds,
     Inconclusive,
@@ -32,6 +31,7 @@ from modelcheck.semantics.results.verdict import (
     Reason,
     Violated,
 )
+from modelcheck.runner.drivers import native, python
 
 pytestmark = pytest.mark.thorough_except(
     "options1",

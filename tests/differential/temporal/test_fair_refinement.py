@@ -9,8 +9,8 @@ from support.engines import load_program, native_options
 
 from modelcheck.engines.options import Options
 from modelcheck.liveness.lasso_finder import PythonLassoFinder
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.drivers import native, python
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 pytestmark = pytest.mark.thorough_except("weak-expected0")
 

@@ -22,9 +22,9 @@ from support.oracles.method_comparison import lasso_lengths, only_result
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Options, OptLevel
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 
 pytestmark = pytest.mark.thorough_except("test_both_engines_find_the_lassos_of_a_graph")
 

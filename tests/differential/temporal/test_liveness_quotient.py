@@ -38,9 +38,9 @@ from modelcheck.liveness.quotient.finder import (
 )
 from modelcheck.liveness.quotient.graph import Quotient, QuotientGraph
 from modelcheck.liveness.result import LivenessResult
+from modelcheck.results.verdict import Holds, Inconclusive, Limits, Verdict, Violated
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Verdict, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_an_error_in_a_permuted_state_is_reported",

@@ -12,9 +12,9 @@ import pytest
 from support.engines import load_program, native_options
 
 from modelcheck.engines.options import Options
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_symmetric_elements_keep_their_identity_along_a_behaviour"

@@ -16,9 +16,9 @@ from support.engines import explore_native, load_program, native_options
 from support.fuzzing import fuzz_spec_count
 
 from modelcheck.engines.options import Options, OptLevel
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.python import explore
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 STATES: Final = range(7)
 EVERYWHERE: Final = frozenset(STATES)

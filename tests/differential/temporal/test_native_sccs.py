@@ -11,8 +11,8 @@ from support.engines import explore_native, load_program
 
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.liveness.native.emptiness import CsrStateGraph, NativeProduct
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.drivers.python import explore
-from modelcheck.semantics.results.verdict import Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_fair_method_that_raises_in_an_scc_already_found_unfair_is_reported"

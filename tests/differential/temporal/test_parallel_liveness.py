@@ -16,7 +16,7 @@ from modelcheck.host.resources import resident_bytes
 from modelcheck.limits import TimeLimitExceeded
 from modelcheck.liveness.native import checker, pipeline
 from modelcheck.liveness.native.emptiness import CsrStateGraph, NativeProduct
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
+from modelcheck.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 
 SPEC: Final = """
 from typing import Annotated

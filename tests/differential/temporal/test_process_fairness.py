@@ -19,8 +19,8 @@ from support.oracles.tlc import needs_tlc, run_tlc
 
 from modelcheck.liveness.native import checker as native_checker
 from modelcheck.liveness.quotient import selection
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.drivers import native
-from modelcheck.semantics.results.verdict import Holds, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_bmc_counts_spins[retry]",

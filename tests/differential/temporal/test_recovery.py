@@ -14,10 +14,8 @@ from modelcheck.compiler.pipeline import lower
 from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runner.drivers import native, python
-from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.vacuity import NeverRecovered, RecoveryByFault
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.vacuity import NeverRecovered, RecoveryByFault
+from modelcheck.results.verdict import (
     Holds,
     Inconclusive,
     Limits,
@@ -25,6 +23,8 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Violated,
 )
+from modelcheck.runner.drivers import native, python
+from modelcheck.runner.spec_loading import build_program
 from tests.support.engines import native_options
 
 pytestmark = pytest.mark.thorough_except(

@@ -15,8 +15,8 @@ import pytest
 from support.engines import explore_native, load_program
 
 from modelcheck.ir.claims import ClaimKind
+from modelcheck.results.verdict import Result, Violated
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import Result, Violated
 
 pytestmark = pytest.mark.thorough_except(
     "test_the_native_engine_agrees_with_the_python_engine[2-1-5-2-1-3-True]"

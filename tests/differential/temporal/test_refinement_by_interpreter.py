@@ -9,10 +9,10 @@ import pytest
 from support.engines import load_program
 
 from modelcheck.ir.module import Typed
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.semantics.interpreter.evaluation import execute
 from modelcheck.semantics.interpreter.transition_system import claim_env, initial_states, successors
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import State
 
 pytestmark = pytest.mark.thorough_except("srikanth_toueg_broadcast-SrikanthTouegBroadcast")

@@ -19,12 +19,8 @@ from modelcheck.commands.why import explain_counterexample
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.report.phrases import cycle_shift_text
-from modelcheck.runner.drivers import python
-from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.shifted_search import search_modulo_shifts
-from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.analyses import TraceAnalysis
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.analyses import TraceAnalysis
+from modelcheck.results.verdict import (
     NO_LIMITS,
     Holds,
     Inconclusive,
@@ -34,6 +30,10 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.drivers import python
+from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.shifted_search import search_modulo_shifts
+from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 
 pytestmark = pytest.mark.thorough_except(
     "test_a_refinement_compares_real_rounds[python]",

@@ -9,9 +9,9 @@ from random import Random
 import pytest
 
 from modelcheck.engines.options import Engine, EngineOptions, Options
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds
 
 pytestmark = pytest.mark.thorough_except(
     "(False, False)-Engine.PYTHON", "(True, False)-Engine.PYTHON"

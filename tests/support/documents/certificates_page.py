@@ -16,7 +16,7 @@ from modelcheck.proofs.prove.reachable_set import ReachableSetProver
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
 from modelcheck.proofs.smt.smtlib import to_quantified_smtlib, to_smtlib
-from modelcheck.semantics.results.proof import Obligation
+from modelcheck.results.proof import Obligation
 
 _HEADER = """# Proof certificates
 

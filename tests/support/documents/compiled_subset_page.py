@@ -12,7 +12,7 @@ from typing import Final
 from modelcheck.compiler.lowering.calls.library import lower_library_call
 from modelcheck.engines.native.abi.bailouts import Bailout
 from modelcheck.lang.order import ascending, least
-from modelcheck.runtime.slow_modes import SlowMode
+from modelcheck.tier_runtime.slow_modes import SlowMode
 from support.documents.compiled_forms import CASES, CLASSES, SPEC, Case
 from support.documents.docstrings import definition, members, section
 from support.documents.operations_page import declared_primitives

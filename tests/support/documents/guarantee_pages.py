@@ -10,7 +10,7 @@ from typing import Final, get_args
 
 from modelcheck import guarantees, logs
 from modelcheck.components import broadcast as layers
-from modelcheck.conformance.guarantees.assumptions import ALLOWANCES
+from modelcheck.conformance.classify.assumptions import ALLOWANCES
 from modelcheck.conformance.mapping import by_name, conversion, mapper
 from modelcheck.guarantees.history import _VOCABULARY, History
 from modelcheck.report.classification import _HIERARCHIES

@@ -21,10 +21,7 @@ from modelcheck.liveness.acyclic.verdicts import decide
 from modelcheck.liveness.checker import unchecked_liveness_result
 from modelcheck.liveness.native.compilation import LivenessCode
 from modelcheck.liveness.result import LivenessResult
-from modelcheck.runner.drivers import native, native_search
-from modelcheck.runner.engine_selection import search_and_cross_check
-from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Holds,
     Inconclusive,
     Reason,
@@ -32,6 +29,9 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.drivers import native, native_search
+from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 
 _CLAIMS: Final = 6
 _IMPLICATIONS: Final = 4

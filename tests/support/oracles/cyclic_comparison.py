@@ -17,9 +17,9 @@ from modelcheck.engines.options import Engine, EngineOptions, Options, OptLevel
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.host.cache import Cache
+from modelcheck.results.verdict import Holds, Result, Violated
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
 
 _CLAIMS: Final = 3
 _SCC_SIZES: Final = (60, 60, 60, 1100, 60, 60, 60, 2200)

@@ -18,8 +18,8 @@ from modelcheck.engines.native.search.initial_states import INVALID_INITIAL_STAT
 from modelcheck.engines.options import OptLevel
 from modelcheck.host.cache import Cache
 from modelcheck.ir import sparse
+from modelcheck.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.source.diagnostic import SpecError
 from support.engines import explore_native, load_program
 

@@ -14,10 +14,10 @@ from unittest.mock import patch
 from fuzz.source.specs import GeneratedSpec
 
 from modelcheck.engines.options import OptLevel
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import Limits, Result, Violated
 from modelcheck.runner.drivers.native import explore as explore_natively
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import Limits, Result, Violated
 from support.engines import load_program, native_options
 from support.oracles.engine_comparison import MAX_STATES, compare_engines
 

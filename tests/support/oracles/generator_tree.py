@@ -36,10 +36,10 @@ from modelcheck.lang.processes import processes_of
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.parsed_module import with_processes_expanded
-from modelcheck.runner.drivers.cross_check_views import to_plain
+from modelcheck.results.verdict import Limits
+from modelcheck.runner.cross_check.engine_views import to_plain
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.span import SourceFile
 
 MAX_PATHS: Final = 40

@@ -24,10 +24,8 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.terms import z3
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.request import CheckRequest
-from modelcheck.runner.spec_runner import SpecResult
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import (
     Holds,
     Inconclusive,
     Limits,
@@ -35,6 +33,8 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Violated,
 )
+from modelcheck.runner.request import CheckRequest
+from modelcheck.runner.spec_runner import SpecResult
 from modelcheck.source.diagnostic import SpecError
 from support.first_search import without_first_search
 

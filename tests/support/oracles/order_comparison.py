@@ -17,10 +17,10 @@ from modelcheck.commands.check.command import check
 from modelcheck.commands.prove.command import prove_all
 from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Limits, Result
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_runner import SpecResult
-from modelcheck.semantics.results.verdict import Limits, Result
 from support.first_search import without_first_search
 from support.oracles.all_orders import Exploration, Orders, TooLargeError, explore
 

@@ -12,9 +12,9 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.compiler.tiers import select_tier
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Holds, Limits, Result, Violated
 from modelcheck.runner.drivers import native, python
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Holds, Limits, Result, Violated
 from support.engines import native_options
 from support.oracles.generator_replay import Answer, TooLargeError, search
 

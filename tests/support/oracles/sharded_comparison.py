@@ -20,9 +20,9 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.sharded.cluster import NodeLost
 from modelcheck.engines.sharded.messages import NodeConfig
 from modelcheck.engines.sharded.node import Node
+from modelcheck.results.vacuity import MaskedDeadlock
+from modelcheck.results.verdict import Limits, Reason, Result
 from modelcheck.runner.drivers.native import explore
-from modelcheck.semantics.results.vacuity import MaskedDeadlock
-from modelcheck.semantics.results.verdict import Limits, Reason, Result
 from modelcheck.source.diagnostic import SpecError
 from support.engines import load_program, native_options
 from support.oracles.engine_comparison import tally_result

@@ -21,8 +21,8 @@ from modelcheck.ir.expr import Call, OneOf, Or, Quantified
 from modelcheck.ir.module import Guard
 from modelcheck.ir.traversal import walk
 from modelcheck.passes.normal_form import normalise
+from modelcheck.results.verdict import Holds, PropertyResult, Result, Violated
 from modelcheck.runner.spec_loading import PreparedSpec, applicable_parameters, prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, PropertyResult, Result, Violated
 from modelcheck.tla.module import TlaModule, export_module
 from support.engines import explore_native
 from support.oracles.tlc import NoVerdictError, TlcResult, run_tlc

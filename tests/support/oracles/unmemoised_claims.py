@@ -17,7 +17,7 @@ from modelcheck.engines.native.jit.compiler import compile_module, load_function
 from modelcheck.engines.options import OptLevel
 from modelcheck.ir.module import Module
 from modelcheck.passes.coverage_instrumentation import instrument_claims
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.span import Span
 
 _CAPACITY = 1000

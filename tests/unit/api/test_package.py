@@ -74,7 +74,7 @@ NOT_FOR_A_PLAIN_CHECK = (
     *("modelcheck.report.json_report", "modelcheck.report.text.counterexamples"),
     *("modelcheck.semantics.truth_explanation", "modelcheck.engines.native.codegen"),
     *("modelcheck.liveness.automata", "modelcheck.liveness.checker", "modelcheck.semantics.ltl"),
-    *("modelcheck.semantics.results.analyses", "modelcheck.traces.native_shortest"),
+    *("modelcheck.results.analyses", "modelcheck.traces.native_shortest"),
     *("modelcheck.ir.printer", "modelcheck.logs", "modelcheck.engines.sequential_bfs"),
     "modelcheck.compiler.lowering.statements.pattern_matching",
 )

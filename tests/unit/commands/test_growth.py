@@ -19,11 +19,11 @@ from modelcheck.limits import Progress
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.explanations.violations import exceeded_bound_advice
 from modelcheck.report.json_report import json_report
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Limits, Reason, Violated
 from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Limits, Reason, Violated
 from modelcheck.semantics.state_measures import ConstraintSuggestion
 
 INFINITE: Final = Path(__file__).parents[2] / "differential/specs/widening/infinite.py"

@@ -22,7 +22,7 @@ from modelcheck.engines.sharded.spec_code import SlowPath
 from modelcheck.liveness.lasso_finder import PythonLassoFinder
 from modelcheck.loader.lints import methods
 from modelcheck.passes import field_promotion
-from modelcheck.runner.drivers.cross_check_views import EngineView
+from modelcheck.runner.cross_check.engine_views import EngineView
 from modelcheck.runner.request import CheckRequest
 from modelcheck.semantics.interpreter import operations, transition_system
 

@@ -24,9 +24,9 @@ from modelcheck.compiler.options import CompileOptions, DictRecords
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.random_walk import PythonStepper
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner.spec_loading import Target, load_target, prepare_single_spec, prepare_spec
 from modelcheck.runner.speculation import FIRST_INTEGERS
-from modelcheck.semantics.results.verdict import Limits, Reason
 from modelcheck.source.exit_codes import ExitCode
 from modelcheck.source.span import diff_lines
 

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from modelcheck.commands.why import explain_counterexample, load_counterexample
-from modelcheck.semantics.results.verdict import NO_LIMITS
+from modelcheck.results.verdict import NO_LIMITS
 
 SPEC = """
 from modelcheck import Spec, action, old, step_invariant

@@ -15,11 +15,11 @@ from modelcheck.compiler.tiers import select_tier
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.notes import PythonTierNote
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.spec_loading import Target
 from modelcheck.runner.spec_runner import SpecContext, SpecRun
 from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.interpreter.environment import HeldReference, Misspeculation
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 
 SPEC = """

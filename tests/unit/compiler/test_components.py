@@ -10,8 +10,8 @@ from modelcheck.compiler.pipeline import LoadedSpec, lower
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.ir.traversal import transitive_callees
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.diagnostic import Diagnostic, ModelcheckError
 from modelcheck.traces.debugger_setup import DebugCall, prepare_step
 

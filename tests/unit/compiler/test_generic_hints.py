@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Generic, Literal, TypedDict, TypeVar
 
 from modelcheck.compiler.python_tier.type_hints import HintAnalyser, is_immutable
-from modelcheck.runtime.description import TypeHint
+from modelcheck.tier_runtime.description import TypeHint
 
 T = TypeVar("T")
 Bit = Literal[0, 1]

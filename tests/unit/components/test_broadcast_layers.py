@@ -14,9 +14,9 @@ from modelcheck.compiler.python_tier.declare import declare
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import SpecError
 
 SPEC: Final = """\

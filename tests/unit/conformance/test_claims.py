@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 from support.fuzzing import example_count
 
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.conformance.log_loader import LogLoader
 from modelcheck.conformance.report import conformance_json, conformance_text
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.conformance.search import witness
 from modelcheck.report.terminal import RenderOptions
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from tests.support.oracles.brute_force_claims import broken_guarantees, interleavings
 
 PROMISES = (

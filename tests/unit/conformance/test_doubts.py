@@ -8,14 +8,13 @@ from pathlib import Path
 import pytest
 
 from modelcheck.cli.main import run
+from modelcheck.commands import conform as command
 from modelcheck.commands.debug import prepare_log_breakpoint
-from modelcheck.conformance import command
-from modelcheck.conformance import command as slow_search
 from modelcheck.conformance.log_loader import LogLoader
 from modelcheck.conformance.report import headline
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.limits import MemoryLimitExceeded
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.source.diagnostic import ConfigError
 
 POST = """\
@@ -153,7 +152,7 @@ def test_the_calls_of_the_key_that_return_before_the_blamed_one_are_explained():
 
 @pytest.mark.thorough
 def test_a_long_log_of_a_spec_that_is_not_compiled_gets_the_cause_and_the_fix(monkeypatch, capsys):
-    monkeypatch.setattr(slow_search, "LONG_LOG_EVENTS", 2)
+    monkeypatch.setattr(command, "LONG_LOG_EVENTS", 2)
     spec = POST.replace("self.sent.add(m)", "getattr(self, str(m)[:0] + 'sent').add(m)")
     request([SEND_X, READ_X], spec=spec)
     assert run(["conform", "spec.py", "a.jsonl"]) == 0

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 import pytest
 
 from modelcheck.cli.subcommands.debug import command as debug_command
-from modelcheck.conformance.command import conform
+from modelcheck.commands.conform import conform
 from modelcheck.conformance.html import conformance_section
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.report.terminal import RenderOptions
-from modelcheck.semantics.results.state_analysis import Cause
+from modelcheck.results.state_analysis import Cause
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:
-    from modelcheck.report.results.conformance import Conformance, Divergence
+    from modelcheck.results.conformance import Conformance, Divergence
 
 SPEC = """\
 from typing import Annotated, Final

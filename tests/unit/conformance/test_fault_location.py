@@ -10,16 +10,16 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from support.fuzzing import example_count
 
+from modelcheck.commands.conform import search_log
 from modelcheck.conformance.blame.investigation import Investigation
-from modelcheck.conformance.command import search_log
 from modelcheck.conformance.explanation import explain
 from modelcheck.conformance.log_loader import LogLoader
 from modelcheck.conformance.request import LogOptions
 from modelcheck.conformance.search.problem import SearchStatus
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 if TYPE_CHECKING:
-    from modelcheck.report.results.conformance import Divergence
+    from modelcheck.results.conformance import Divergence
 
 ROOT = Path(__file__).parents[3]
 NODES = ("node-a", "node-b", "node-c")

@@ -16,7 +16,7 @@ from modelcheck.conformance.search.problem import Problem, SearchResult, SearchS
 from modelcheck.conformance.search.sequential_model import SequentialModel
 from modelcheck.lang import require
 from modelcheck.logs.events import ANY, LogEvent, Origin, StepPattern
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 
 class Cell:

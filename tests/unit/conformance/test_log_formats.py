@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.conformance.logs.files import find_logs, read_logs
-from modelcheck.conformance.logs.times import find_unit, to_nanoseconds
+from modelcheck.conformance.reading.files import find_logs, read_logs
+from modelcheck.conformance.reading.times import find_unit, to_nanoseconds
 from modelcheck.conformance.request import LogKeys
 from modelcheck.logs.entries import CallStatus, LogFile, Skip
 from modelcheck.source.diagnostic import ConfigError

@@ -13,9 +13,9 @@ import pytest
 
 from modelcheck.conformance.growth import GrowableSpec, execute_companion, load_subject
 from modelcheck.conformance.log_loader import MappedLog, build_problems
-from modelcheck.conformance.logs.files import read_logs
 from modelcheck.conformance.mapping.interface import sequential_interface, spec_interface
 from modelcheck.conformance.mapping.mapper import Mapper, find_mapping
+from modelcheck.conformance.reading.files import read_logs
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:

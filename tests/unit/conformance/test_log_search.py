@@ -17,7 +17,7 @@ from modelcheck.conformance.search.matching import ObservationError
 from modelcheck.conformance.search.problem import Problem, SearchResult, SearchStatus
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.logs.events import ANY, LogEvent, Observation, Origin, StepPattern
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 SOURCE = """
 from typing import Annotated, Final

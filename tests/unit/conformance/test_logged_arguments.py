@@ -9,7 +9,7 @@ import pytest
 
 import modelcheck
 from modelcheck.cli.main import run
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.source.diagnostic import SpecError
 

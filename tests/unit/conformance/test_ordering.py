@@ -9,9 +9,9 @@ from random import Random
 import pytest
 from support.fuzzing import example_count
 
-from modelcheck.conformance.logs.assembly import assemble_entries
-from modelcheck.conformance.logs.ordering import Order, order_events
-from modelcheck.conformance.logs.times import to_nanoseconds
+from modelcheck.conformance.reading.assembly import assemble_entries
+from modelcheck.conformance.reading.ordering import Order, order_events
+from modelcheck.conformance.reading.times import to_nanoseconds
 from modelcheck.logs.entries import Entry, LogFile
 from modelcheck.logs.events import StepPattern
 from modelcheck.source.diagnostic import ConfigError

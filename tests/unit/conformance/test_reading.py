@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.conformance.logs.files import find_logs, read_logs
-from modelcheck.conformance.logs.scanner import decode_edn
+from modelcheck.conformance.reading.files import find_logs, read_logs
+from modelcheck.conformance.reading.scanner import decode_edn
 from modelcheck.logs.entries import NO_RESULT, CallStatus, LogFile, Skip
 from modelcheck.source.diagnostic import ConfigError
 

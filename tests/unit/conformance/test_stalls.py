@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from modelcheck import limits
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.conformance.blame import prober
 from modelcheck.conformance.log_loader import LogLoader
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.limits import Progress, TimeLimitExceeded
-from modelcheck.semantics.results.verdict import NO_LIMITS
+from modelcheck.results.verdict import NO_LIMITS
 
 REGISTER = """
 class Register:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from modelcheck.conformance.command import conform
+from modelcheck.commands.conform import conform
 from modelcheck.conformance.request import ConformRequest, LogOptions
 from modelcheck.conformance.search import plain_instances
 from modelcheck.source.diagnostic import ConfigError

@@ -15,7 +15,7 @@ from modelcheck.engines.replay import AcceptedTrace, RejectedStep, StateMismatch
 from modelcheck.engines.sequential_bfs import check_safety
 from modelcheck.engines.shrinking import Shrinker
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.semantics.trace import Step, Trace
 
 FILL, EMPTY, POUR = range(3)

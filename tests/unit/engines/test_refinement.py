@@ -22,13 +22,9 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.printer.modules import show_typed
 from modelcheck.liveness.result import LivenessResult, merge_results
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.drivers.native import explore as explore_natively
-from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.slowdown import Effect
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.slowdown import Effect
+from modelcheck.results.verdict import (
     AbstractActionCoverage,
     Completeness,
     Holds,
@@ -42,6 +38,10 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.drivers.native import explore as explore_natively
+from modelcheck.runner.drivers.python import Options, explore
+from modelcheck.runner.drivers.simulation import simulate
+from modelcheck.runner.request import CheckRequest
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.traces.debugger_setup import DebugCall
 

@@ -14,8 +14,8 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.explorer import goals
 from modelcheck.explorer.goals import find_path
 from modelcheck.explorer.marks import mark_steps
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.diagnostic import ConfigError
 

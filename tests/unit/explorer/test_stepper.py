@@ -11,9 +11,9 @@ from support.spec_library import SPECS
 
 from modelcheck.explorer.stepper import Stepper, load_stepper
 from modelcheck.explorer.trace_files import load_trace, save_trace
+from modelcheck.results.state_analysis import TraceStatus
 from modelcheck.runner.histories import with_events
 from modelcheck.semantics.interpreter.transition_system import successors
-from modelcheck.semantics.results.state_analysis import TraceStatus
 from modelcheck.traces.disabled_actions import disabled_actions
 
 if TYPE_CHECKING:

@@ -14,9 +14,8 @@ from modelcheck.gate.comparison import ActualResult, find_mismatches, result_kin
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.manifests.manifest import LOOP, ResultKind, TraceLength
 from modelcheck.manifests.parser import read_manifest
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import (
     AbstractActionCoverage,
     AssumptionResult,
     CoverResult,
@@ -26,6 +25,7 @@ from modelcheck.semantics.results.verdict import (
     Statistics,
     Violated,
 )
+from modelcheck.runner.request import CheckRequest
 
 
 def actual_result(path: Path, name: str) -> ActualResult:

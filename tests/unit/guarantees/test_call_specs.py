@@ -23,9 +23,9 @@ from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import Options, OptLevel
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import NO_SYMMETRY, Holds, Limits, Result
 from modelcheck.runner.drivers import native, python
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import NO_SYMMETRY, Holds, Limits, Result
 from modelcheck.source.diagnostic import SpecError
 
 pytestmark = pytest.mark.thorough

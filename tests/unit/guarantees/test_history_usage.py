@@ -17,10 +17,10 @@ from modelcheck.engines.options import Options, OptLevel
 from modelcheck.gate.claim_digest import claim_digest
 from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.report.phrases import failed_step_span
+from modelcheck.results.verdict import Result
 from modelcheck.runner.drivers import native
 from modelcheck.runner.drivers.python import explore
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
 CALL = "BroadcastHistory(P, promises=PROMISES, is_correct=lambda p: p not in self.crashed)"

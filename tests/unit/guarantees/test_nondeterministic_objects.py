@@ -10,7 +10,7 @@ import pytest
 from support.oracles.brute_force_histories import Event, Invocation, Response, is_linearizable
 
 from modelcheck.cli.main import run
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.conformance.request import ConformRequest
 
 REGISTER = """\

@@ -18,7 +18,7 @@ from modelcheck.limits import Deadline, Progress
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.solver import Solver, check_with_deadline, interruptible_check
 from modelcheck.proofs.smt.terms import Term, z3
-from modelcheck.semantics.results.verdict import NO_LIMITS, Reason
+from modelcheck.results.verdict import NO_LIMITS, Reason
 
 
 class InterruptedFinaliser:

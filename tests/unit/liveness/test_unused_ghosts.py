@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 from support.engines import explore_native, load_program
 
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import Limits
 
 SPEC: Final = '''
 """A lamp, and what happened to it."""

@@ -22,9 +22,9 @@ from modelcheck.loader import import_hooks
 from modelcheck.loader.errors import loading as errors
 from modelcheck.loader.spec_file import IMPORT_LIMIT_S, LoadedFile, load_spec_file
 from modelcheck.manifests.discovery import discover
-from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError
 from modelcheck.source.span import NO_SPAN, Span
+from modelcheck.tier_runtime.control import MAX_ITERATIONS
 
 HEAD = "from modelcheck.lang import Spec, variant\n"
 SPEC = HEAD + "class S(Spec):\n    n: bool\n"

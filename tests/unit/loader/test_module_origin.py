@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from modelcheck.loader.spec_file import load_spec_file
-from modelcheck.runtime.module_places import Place, find_place
+from modelcheck.tier_runtime.module_places import Place, find_place
 
 STANDARD = Path(os.__file__).parent
 LIMITS = """

@@ -15,8 +15,8 @@ from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.diagnostic import ConfigError
 
 COUNTER: Final = """\

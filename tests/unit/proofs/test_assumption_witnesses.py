@@ -13,7 +13,7 @@ from modelcheck.proofs.prove.assumptions import assumption_witnesses
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.report.text.prove import required_assumption_text
-from modelcheck.semantics.results.proof import AssumptionNecessity
+from modelcheck.results.proof import AssumptionNecessity
 
 SEATS: Final = """\
 from typing import Final

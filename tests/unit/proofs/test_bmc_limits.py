@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from modelcheck.commands.bmc import run_bmc
 from modelcheck.limits import Progress
-from modelcheck.proofs.bmc.command import run_bmc
+from modelcheck.results.verdict import Inconclusive, Limits, Reason, Violated
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
@@ -15,7 +16,6 @@ from modelcheck.runner.spec_loading import (
     prepare_spec,
     resolve_single_target,
 )
-from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Violated
 
 SPEC = """\
 from typing import Annotated

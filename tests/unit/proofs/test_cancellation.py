@@ -12,7 +12,7 @@ from modelcheck.limits import CancelledError
 from modelcheck.proofs.smt.cancellation import memory_watchdog, translate_z3_errors
 from modelcheck.proofs.smt.context import using_context
 from modelcheck.proofs.smt.terms import z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 
 def test_ctrl_c_inside_a_z3_call_is_raised_as_keyboard_interrupt() -> None:

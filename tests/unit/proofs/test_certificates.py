@@ -22,14 +22,14 @@ from modelcheck.limits import CancelledError
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
-from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     Certificate,
     ExpectedStatus,
     InductionProof,
     Obligation,
 )
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
+from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.source.diagnostic import ConfigError
 
 if TYPE_CHECKING:

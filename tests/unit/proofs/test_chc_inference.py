@@ -33,7 +33,9 @@ from modelcheck.proofs.prove.preparation.smt_encoding import encode_spec
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.context import import_term
 from modelcheck.proofs.smt.terms import z3
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import ClaimProof
+from modelcheck.results.verdict import Holds, Inconclusive, Limits, Verdict, Violated
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
     RejectedSpec,
@@ -41,8 +43,6 @@ from modelcheck.runner.spec_loading import (
     load_target,
     prepare_spec,
 )
-from modelcheck.semantics.results.proof import ClaimProof
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Verdict, Violated
 from modelcheck.source.exit_codes import ExitCode
 
 pytestmark = pytest.mark.thorough

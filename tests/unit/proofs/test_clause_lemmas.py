@@ -23,8 +23,8 @@ from modelcheck.proofs.find.clause_search.search import ClauseSearch
 from modelcheck.proofs.prove import reachable_set
 from modelcheck.proofs.prove.errors import InferenceUnsupported
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.semantics.results.proof import InferredLemma
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import InferredLemma
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 
 pytestmark = pytest.mark.thorough

@@ -32,8 +32,8 @@ from modelcheck.proofs.prove.preparation.added_lemmas import add_inferred_lemmas
 from modelcheck.proofs.prove.preparation.relational_form import form_for_proof
 from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.proofs.smt.terms import z3
+from modelcheck.results.proof import InferredLemma
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.proof import InferredLemma
 
 FIELD_TYPES: Final = Path(__file__).parent / "clause_specs" / "field_types.py"
 CUBES_EVALUATED: Final = 100

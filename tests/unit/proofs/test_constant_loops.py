@@ -17,9 +17,9 @@ from modelcheck.proofs.prove.stored.recheck import (
     recheck_certificate,
 )
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.proof import LoopForm
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import LoopForm
-from modelcheck.semantics.results.verdict import Reason
 
 pytestmark = pytest.mark.thorough
 

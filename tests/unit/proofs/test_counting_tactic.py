@@ -31,15 +31,15 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Substitution, Term, z3
-from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     CardinalityAxiom,
     ExpectedStatus,
     Hints,
     InductionProof,
     Obligation,
 )
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
+from modelcheck.runner.spec_loading import prepare_single_spec
 
 TWO_STEP: Final = """\
 from modelcheck import Spec, Symmetric, action, assume, final, invariant, require

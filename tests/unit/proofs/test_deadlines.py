@@ -16,8 +16,8 @@ from modelcheck.proofs.find.ic3.samples import Samples
 from modelcheck.proofs.find.ic3.separation import OpenAtom
 from modelcheck.proofs.one_size.encoding.encoder import encode_system
 from modelcheck.proofs.smt.integers import BitVectorEncoding
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Reason
 
 SPECS = Path(__file__).parents[3] / "specs"
 

@@ -11,8 +11,8 @@ from modelcheck.commands.prove import command
 from modelcheck.proofs.find import all_sizes_search
 from modelcheck.proofs.prove.assumptions import assumption_witnesses
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.verdict import Holds, Result, Violated
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Result, Violated
 
 pytestmark = [pytest.mark.thorough, pytest.mark.usefixtures("short_searches")]
 

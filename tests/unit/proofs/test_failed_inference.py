@@ -11,8 +11,8 @@ from modelcheck.commands.prove import all_sizes, command
 from modelcheck.limits import CancelledError
 from modelcheck.proofs.prove.attempt import Attempt
 from modelcheck.proofs.prove.explanation.small_models import ModelSearch
-from modelcheck.semantics.results.proof import InferredLemma
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import InferredLemma
+from modelcheck.results.verdict import Reason
 
 pytestmark = pytest.mark.thorough
 

@@ -18,7 +18,7 @@ from modelcheck.proofs.prove import reachable_set
 from modelcheck.proofs.prove.attempt import Attempt
 from modelcheck.proofs.prove.explanation.query_traces import QueryTracer
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 HEADER = """\
 from modelcheck import *

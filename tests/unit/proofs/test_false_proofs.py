@@ -17,9 +17,9 @@ from modelcheck.proofs.one_size.induction.k_induction import (
     prove_by_induction,
 )
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.exit_codes import ExitCode
 
 _CTYPES_INTERRUPT_MESSAGE = "argument 1: KeyboardInterrupt: "

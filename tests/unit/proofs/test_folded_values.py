@@ -12,9 +12,9 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.prove.preparation.smt_encoding import encode_spec
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.spec_loading import RejectedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """\

@@ -16,8 +16,8 @@ from modelcheck.proofs.prove.stored.recheck import (
     build_parameterized_certificate,
     recheck_certificate,
 )
+from modelcheck.results.proof import LoopForm
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import LoopForm
 
 SPECS = Path(__file__).with_name("handler_specs")
 ALL = {"no_creation", "evaluation"}

@@ -10,7 +10,7 @@ from modelcheck.proofs.every_size.solving.model_finding import NnfConverter
 from modelcheck.proofs.every_size.solving.native_instantiation import ATTEMPTS, NativeRefuter
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 
 class StallingRefuter(NativeRefuter):

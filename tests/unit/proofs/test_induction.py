@@ -8,9 +8,9 @@ import pytest
 
 from modelcheck.commands.prove.command import prove_all
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.proof import ClaimProof
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import ClaimProof
+from modelcheck.results.verdict import (
     Holds,
     Inconclusive,
     Limits,

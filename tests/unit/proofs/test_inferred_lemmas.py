@@ -26,10 +26,10 @@ from modelcheck.proofs.prove.preparation.added_lemmas import (
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.certificates import read_certificate, serialize_certificate
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import Certificate, InferredLemma
+from modelcheck.results.verdict import Holds, Reason
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.proof import Certificate, InferredLemma
-from modelcheck.semantics.results.verdict import Holds, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 ROOM: Final = """\

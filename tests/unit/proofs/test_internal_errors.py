@@ -14,7 +14,7 @@ from modelcheck.proofs.find import all_sizes_search
 from modelcheck.proofs.prove.cross_check import comparison as cross_check
 from modelcheck.proofs.smt import solver
 from modelcheck.proofs.smt.terms import Z3Error, z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.source.explanation_faults import STRICT_ENV
 
 pytestmark = pytest.mark.thorough_except(

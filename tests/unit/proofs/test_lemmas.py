@@ -16,9 +16,9 @@ from modelcheck.engines.options import SearchFlags
 from modelcheck.ir.printer.modules import show_normal, show_typed
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.normal_form import normalise
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.exit_codes import ExitCode
 
 SPEC = '''from __future__ import annotations

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from modelcheck.commands.prove.command import prove_all
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Holds
 
 PAIR = """
 from modelcheck.lang import Spec, action, init, invariant

@@ -10,8 +10,8 @@ from modelcheck.commands.prove import all_sizes
 from modelcheck.limits import Deadline
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.smt.terms import z3
+from modelcheck.results.proof import InferredLemma
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import InferredLemma
 
 pytestmark = pytest.mark.thorough
 

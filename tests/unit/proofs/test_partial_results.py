@@ -17,8 +17,8 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.stored.certificates import serialize_certificate
 from modelcheck.proofs.prove.stored.recheck import recheck_certificate
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Result
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result
 
 CHAIN: Final = """\
 from modelcheck import Ordered, Spec, action, invariant, require

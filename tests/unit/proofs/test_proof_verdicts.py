@@ -22,8 +22,8 @@ from modelcheck.proofs.smt import solver
 from modelcheck.proofs.smt.context import import_term
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, z3
-from modelcheck.report.results.outcome import Outcome
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Violated
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Violated
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.exit_codes import ExitCode
 

@@ -17,8 +17,8 @@ from modelcheck.proofs.prove.side_conditions.field_bounds import FieldBounds
 from modelcheck.proofs.prove.stored.manifest_proofs import reprove
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import z3
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import prepare_single_spec, reload_spec
-from modelcheck.semantics.results.verdict import Reason
 
 HALL = """\
 from typing import Annotated

@@ -13,9 +13,9 @@ from modelcheck.proofs.prove.explicit import state_enumeration
 from modelcheck.proofs.prove.preparation import smt_encoding
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.side_conditions.encoding_limits import EncodingLimits
+from modelcheck.results.verdict import Holds, Limits
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import Target, load_target, prepare_spec
-from modelcheck.semantics.results.verdict import Holds, Limits
 
 pytestmark = pytest.mark.thorough
 

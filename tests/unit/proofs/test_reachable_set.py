@@ -33,10 +33,10 @@ from modelcheck.proofs.prove.stored.recheck import recheck_certificate
 from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.proofs.smt.solver import Sat, Solver, Unknown
 from modelcheck.proofs.smt.terms import disj_all
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.proof import ReachableSet
+from modelcheck.results.verdict import Holds, Limits, Reason, Result
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.proof import ReachableSet
-from modelcheck.semantics.results.verdict import Holds, Limits, Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
 pytestmark = pytest.mark.thorough

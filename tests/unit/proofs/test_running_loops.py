@@ -21,9 +21,9 @@ from modelcheck.proofs.prove.stored.recheck import (
     build_parameterized_certificate,
     recheck_certificate,
 )
+from modelcheck.results.proof import LoopExemption
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
-from modelcheck.semantics.results.proof import LoopExemption
 
 SPEC = """\
 from typing import NamedTuple

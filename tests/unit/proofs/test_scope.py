@@ -15,9 +15,9 @@ from modelcheck.proofs.prove.stored.recheck import recheck_certificate
 from modelcheck.report.ci.markdown import markdown_section
 from modelcheck.report.json_report import report_object
 from modelcheck.report.phrases import for_all_argument, model_text, scope_text
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.prove import proof_report, recheck_report
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 WIDE: Final = RenderOptions(200)

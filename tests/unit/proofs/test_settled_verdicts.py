@@ -16,11 +16,11 @@ from unittest.mock import patch
 
 import pytest
 
+from modelcheck.commands import bmc
 from modelcheck.commands.prove import all_sizes, command, inference, trial_proofs
 from modelcheck.engines.options import Options
 from modelcheck.host.interrupts import latch_interrupts
 from modelcheck.limits import CancelledError, Deadline, Progress, StageProgress, TimeLimitExceeded
-from modelcheck.proofs.bmc import command as bmc
 from modelcheck.proofs.every_size.liveness.ranking_search import RankingSearch
 from modelcheck.proofs.find import all_sizes_search
 from modelcheck.proofs.find.spacer.spacer import solve_chc
@@ -33,9 +33,9 @@ from modelcheck.proofs.prove.verdicts import proved_names
 from modelcheck.proofs.smt import cancellation
 from modelcheck.proofs.smt.solver import Solver, Unknown
 from modelcheck.proofs.smt.terms import z3
+from modelcheck.results.verdict import Advice, CutShort, Limits, Reason, Result
 from modelcheck.runner import spec_runner
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Advice, CutShort, Limits, Reason, Result
 from modelcheck.source.diagnostic import ConfigError
 
 SPECS: Final = """\

@@ -31,8 +31,7 @@ from modelcheck.proofs.smt import smtlib
 from modelcheck.proofs.smt.smtlib import check_script
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown
 from modelcheck.proofs.smt.terms import as_term, z3
-from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
-from modelcheck.semantics.results.proof import (
+from modelcheck.results.proof import (
     CardinalityAxiom,
     Certificate,
     ExpectedStatus,
@@ -40,7 +39,8 @@ from modelcheck.semantics.results.proof import (
     InductionProof,
     Obligation,
 )
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
+from modelcheck.runner.spec_loading import load_target, prepare_spec, resolve_single_target
 from modelcheck.source.diagnostic import ConfigError
 
 # `Bool`, `distinct` and `ite` are reserved in SMT-LIB.

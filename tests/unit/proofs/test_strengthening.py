@@ -26,9 +26,9 @@ from modelcheck.proofs.find.state_sampling import sample_fixed_instance
 from modelcheck.proofs.one_size.induction.k_induction import Proved
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.cancellation import never_cancel
+from modelcheck.results.proof import InferredLemma
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 from modelcheck.runner.spec_loading import RejectedSpec, prepare_single_spec
-from modelcheck.semantics.results.proof import InferredLemma
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
 TWO_PHASE = next(path for path in SPECS if path.stem == "two_phase_commit")
 

@@ -6,8 +6,8 @@ from modelcheck.commands.check.command import check
 from modelcheck.commands.prove.command import prove_all
 from modelcheck.engines.options import SearchFlags
 from modelcheck.proofs.prove.request import ProveRequest
+from modelcheck.results.verdict import Holds, Inconclusive, Limits, Violated
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Limits, Violated
 
 HEAD = """
 from typing import Annotated, NamedTuple

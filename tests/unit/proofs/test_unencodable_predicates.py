@@ -13,7 +13,7 @@ from modelcheck.proofs.find.ic3 import predicate_templates
 from modelcheck.proofs.find.ic3.instances import Instance
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.prove.request import ProveRequest
-from modelcheck.semantics.results.verdict import Result
+from modelcheck.results.verdict import Result
 
 pytestmark = pytest.mark.thorough
 

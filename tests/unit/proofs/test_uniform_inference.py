@@ -18,13 +18,13 @@ from modelcheck.proofs.find.state_sampling import sample_instance, walk_states
 from modelcheck.proofs.prove.explicit.counterexamples import instantiate_spec
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.smt.cancellation import never_cancel
-from modelcheck.report.results.outcome import Outcome
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.semantics.interpreter.domains import enumerate_type
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
 from modelcheck.semantics.interpreter.evaluation import evaluate
 from modelcheck.semantics.interpreter.transition_system import named_fields
-from modelcheck.semantics.results.verdict import Holds, Inconclusive, Reason, Result, Violated
 
 SPECS: Final = """\
 from typing import Annotated, NamedTuple

@@ -931,7 +931,7 @@ def test_the_keeper_of_a_table_does_not_send_the_requests_that_it_gets():
 
 @pytest.mark.parametrize("rounds", [3, 4])
 def test_a_table_that_both_ends_of_a_message_change_has_no_keeper(rounds, monkeypatch):
-    monkeypatch.setattr("modelcheck.report.processes.actors._ROUNDS", rounds)
+    monkeypatch.setattr("modelcheck.report.diagrams.actors._ROUNDS", rounds)
     found = diagram("UnnamedSender", ["wait(Node2)", RECEIVE_REQUEST, "leave(Node2)"])
     assert found == (["Node2", "Node1", "Node2"], ["Node2@1 -> Node1@2"])
 

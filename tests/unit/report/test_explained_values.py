@@ -9,7 +9,7 @@ import pytest
 from modelcheck.cli.main import run
 from modelcheck.explorer.stepper import load_stepper
 from modelcheck.report.explanations.violations import explain_violation
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
+from modelcheck.results.verdict import PropertyResult, Violated
 
 
 @pytest.fixture(autouse=True)

@@ -21,12 +21,12 @@ from modelcheck.commands.replay.command import (
 from modelcheck.commands.replay.cross_replay import CrossReplay
 from modelcheck.commands.why import explain_counterexample
 from modelcheck.engines.options import EngineOptions, SearchFlags
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.why import why_json
+from modelcheck.results.analyses import TraceAnalysis
+from modelcheck.results.outcome import Outcome
+from modelcheck.results.verdict import NO_LIMITS
 from modelcheck.runner.histories import with_events
 from modelcheck.runner.request import CheckRequest
-from modelcheck.semantics.results.analyses import TraceAnalysis
-from modelcheck.semantics.results.verdict import NO_LIMITS
 
 SPECS: Final = """
 from dataclasses import dataclass

@@ -8,6 +8,8 @@ from threading import Event
 import pytest
 
 from modelcheck.commands.check.command import check
+from modelcheck.report.diagrams.lanes import Lane
+from modelcheck.report.diagrams.messages import Message
 from modelcheck.report.html.sequence_diagram import drop_idle_lanes
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.view_model import (
@@ -17,10 +19,8 @@ from modelcheck.report.html.view_model import (
     TraceResultView,
     TraceView,
 )
-from modelcheck.report.processes.lanes import Lane
-from modelcheck.report.processes.messages import Message
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.step_rows import StepRow
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest, Presentation
 
 HEAD = '''"""A spec for the page."""

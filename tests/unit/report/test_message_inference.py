@@ -8,9 +8,9 @@ import pytest
 
 from modelcheck.cli.main import run
 from modelcheck.explorer.stepper import load_stepper
+from modelcheck.report.diagrams.messages import Message
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import TraceView
-from modelcheck.report.processes.messages import Message
 
 SPEC = """
 from dataclasses import dataclass, field

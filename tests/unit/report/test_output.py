@@ -15,9 +15,9 @@ from modelcheck.cli.result_printer import Reporter
 from modelcheck.commands.check.command import check
 from modelcheck.report.phrases import inconclusive_reason_text
 from modelcheck.report.progress import ProgressLine
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_runner import SpecResult
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from modelcheck.report.notes import sharding_rows
 from modelcheck.report.progress import ProgressLine
-from modelcheck.semantics.results.verdict import Method, Reason, Result, Sharding, Statistics
+from modelcheck.results.verdict import Method, Reason, Result, Sharding, Statistics
 from modelcheck.source.quoting import format_size
 
 COUNTS = Statistics(1200, 4000, 5)

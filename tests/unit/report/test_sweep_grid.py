@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from modelcheck.report.html.grids import sweep_grids
-from modelcheck.report.results.sweep import Axis, CellVerdict, Sweep, SweepCell
+from modelcheck.results.sweep import Axis, CellVerdict, Sweep, SweepCell
 
 
 def test_a_grid_has_the_first_parameter_across_and_the_second_down() -> None:

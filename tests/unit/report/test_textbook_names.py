@@ -8,8 +8,8 @@ import pytest
 
 from modelcheck.guarantees import BroadcastGuarantee, ByzantineGuarantee, ConsensusGuarantee
 from modelcheck.report.classification import textbook_name
-from modelcheck.report.results.classification import GuaranteeResult, GuaranteeVerdict, Row
-from modelcheck.semantics.results.verdict import Statistics
+from modelcheck.results.classification import GuaranteeResult, GuaranteeVerdict, Row
+from modelcheck.results.verdict import Statistics
 
 NAMED = [name for name in get_args(BroadcastGuarantee) if name != "fifo_with_gaps"]
 GUARANTEES = {

@@ -9,17 +9,17 @@ import pytest
 from modelcheck.commands.check.command import check
 from modelcheck.explorer.stepper import load_stepper
 from modelcheck.ir.values import Atom, Record, Value, make_tuple_value
+from modelcheck.report.diagrams.data_flow import Read
+from modelcheck.report.diagrams.envelopes import message_contents, without_wrapper
+from modelcheck.report.diagrams.lanes import Lane
+from modelcheck.report.diagrams.messages import Message, drawn_messages
+from modelcheck.report.diagrams.step_facts import StepAnalyser
 from modelcheck.report.html.sequence_diagram import arrow_labels
 from modelcheck.report.html.spec_view import build_spec_view
 from modelcheck.report.html.trace_view import plain_trace_view
 from modelcheck.report.html.view_model import StepView, TraceView
-from modelcheck.report.processes.data_flow import Read
-from modelcheck.report.processes.envelopes import message_contents, without_wrapper
-from modelcheck.report.processes.lanes import Lane
-from modelcheck.report.processes.messages import Message, drawn_messages
-from modelcheck.report.processes.step_facts import StepAnalyser
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.step_rows import StepRow
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 
 HEAD = """

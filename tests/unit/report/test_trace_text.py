@@ -9,9 +9,9 @@ from support.special_text import HOSTILE, VISIBLE
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Engine, EngineOptions, SearchFlags
-from modelcheck.report.results.outcome import Outcome
 from modelcheck.report.terminal import RenderOptions
 from modelcheck.report.text.check import text_report
+from modelcheck.results.outcome import Outcome
 from modelcheck.runner.request import CheckRequest
 
 SPEC = f'''from typing import Annotated

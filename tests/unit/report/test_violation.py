@@ -29,7 +29,7 @@ from modelcheck.ir.stmt import Function, Parameter, Return
 from modelcheck.ir.types import BOOL, INT, NONE, IterableType, ListType, SetType, SortType
 from modelcheck.ir.values import Atom
 from modelcheck.report.explanations.violations import explain_violation
-from modelcheck.semantics.results.verdict import PropertyResult, Violated
+from modelcheck.results.verdict import PropertyResult, Violated
 from modelcheck.semantics.trace import Binding, Step, Trace
 from modelcheck.source.span import SourceFile, Span
 

@@ -15,7 +15,7 @@ from modelcheck.report.html.state_phrases import (
     join_phrases,
     value_phrases,
 )
-from modelcheck.semantics.results.verdict import Violated
+from modelcheck.results.verdict import Violated
 
 NODE = SortType("Node", 3, symmetric=True)
 ONE, TWO, THREE = (Atom("Node", f"Node{number}", number - 1) for number in (1, 2, 3))

@@ -15,10 +15,10 @@ from modelcheck.commands.check import growth
 from modelcheck.engines.native.jit import compiler
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.limits import Progress
+from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner import engine_selection
 from modelcheck.runner.drivers.python import empty_result
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Limits, Reason
 
 if TYPE_CHECKING:
     from modelcheck.runner.spec_loading import PreparedSpec

@@ -12,6 +12,8 @@ import pytest
 from modelcheck.engines.native.llvm import binding
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.host.installation import PACKAGE_FOLDER
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.results.verdict import Inconclusive, Reason
 from modelcheck.runner import engine_selection
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.engine_selection import (
@@ -20,8 +22,6 @@ from modelcheck.runner.engine_selection import (
     search_and_cross_check,
 )
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
-from modelcheck.semantics.results.verdict import Inconclusive, Reason
 from modelcheck.source.diagnostic import ConfigError
 
 SPEC = """

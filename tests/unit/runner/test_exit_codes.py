@@ -7,14 +7,8 @@ from dataclasses import replace
 import pytest
 
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.report.results.outcome import OverallVerdict
-from modelcheck.runner.exit_status import (
-    compare_violations,
-    spec_status,
-    variant_status,
-    worst_exit_code,
-)
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.outcome import OverallVerdict
+from modelcheck.results.verdict import (
     Completeness,
     CoverResult,
     Holds,
@@ -25,6 +19,12 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Statistics,
     Violated,
+)
+from modelcheck.runner.exit_status import (
+    compare_violations,
+    spec_status,
+    variant_status,
+    worst_exit_code,
 )
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.source.exit_codes import ExitCode

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 
 from modelcheck.engines.options import Options
-from modelcheck.runner.drivers.held_search import HeldSearch
+from modelcheck.runner.accelerator.held_search import HeldSearch
 
 
 @pytest.mark.parametrize("has_receiver", [False, True])

@@ -13,11 +13,11 @@ import pytest
 
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.engines.random_walk import SimulationOptions
+from modelcheck.results.verdict import Inconclusive, Limits, Reason, Result
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.simulation import simulate
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
-from modelcheck.semantics.results.verdict import Inconclusive, Limits, Reason, Result
 
 HEAD = """
 from __future__ import annotations

@@ -11,9 +11,9 @@ import pytest
 
 from modelcheck.commands.check.command import check
 from modelcheck.engines.options import Engine, EngineOptions
+from modelcheck.results.verdict import Holds, Violated
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Holds, Violated
 from modelcheck.source.diagnostic import ModelcheckError
 from modelcheck.tla_import.frontend.model import load_model
 from modelcheck.tla_import.translation.module import translate

@@ -10,9 +10,9 @@ from modelcheck.commands.check.command import check
 from modelcheck.compiler.pipeline import lower
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.loader.spec_file import load_spec_file
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import RejectedSpec
-from modelcheck.semantics.results.verdict import Holds
 from modelcheck.tla_import.frontend.model import load_model
 from modelcheck.tla_import.translation.module import translate
 from tests.unit.tla_import.test_translation import Case, outcome, write_model

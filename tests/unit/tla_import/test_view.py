@@ -10,9 +10,9 @@ pytest.importorskip("tree_sitter_tlaplus")
 from modelcheck.commands.check.command import check
 from modelcheck.commands.import_ import ImportRequest, import_model
 from modelcheck.engines.options import Engine, EngineOptions
+from modelcheck.results.verdict import Holds
 from modelcheck.runner.request import CheckRequest
 from modelcheck.runner.spec_loading import prepare_single_spec
-from modelcheck.semantics.results.verdict import Holds
 from modelcheck.tla_import.frontend.model import load_model
 from modelcheck.tla_import.translation.module import translate
 from modelcheck.tla_import.translation.view import apply_view

@@ -21,9 +21,9 @@ from modelcheck.engines.python.transition_system import TransitionSystem, succes
 from modelcheck.engines.replay import AcceptedTrace, replay_trace
 from modelcheck.ir.values import Atom
 from modelcheck.lang import Ordered, Spec, action, init, invariant, require
+from modelcheck.results.analyses import NecessaryStep, StarvedAction, TraceAnalysis
+from modelcheck.results.verdict import NO_LIMITS, Limits, Violated
 from modelcheck.semantics.ltl import Eventually, Proposition
-from modelcheck.semantics.results.analyses import NecessaryStep, StarvedAction, TraceAnalysis
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Violated
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.why.avoidability import SafetyViability

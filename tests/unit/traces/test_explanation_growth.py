@@ -16,7 +16,7 @@ from modelcheck.engines.python.choice_enumeration import use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.temporal_claims import TemporalInstance
 from modelcheck.engines.python.transition_system import TransitionSystem
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 from modelcheck.semantics.trace import Trace
 from modelcheck.traces.safety_monitor import SafetyMonitor
 from modelcheck.traces.why import delta_debugging

@@ -31,7 +31,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.ir import values as val
 from modelcheck.ir.values import Value
-from modelcheck.semantics.results.profile import PartProfile
+from modelcheck.results.profile import PartProfile
 
 Depths: TypeAlias = dict[Value, int]
 """Distinct values, each with the least depth at which the sample has it."""

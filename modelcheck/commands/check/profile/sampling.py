@@ -41,11 +41,11 @@ from modelcheck.host.watchdog import run_with_watchdog
 from modelcheck.ir.types import ListKind, ListType
 from modelcheck.ir.values import scalars_in
 from modelcheck.limits import STOP_EXCEPTIONS, Deadline, MemoryLimitExceeded, TimeLimitExceeded
-from modelcheck.runner.cross_check import silenced
+from modelcheck.results.profile import Level, Profile
+from modelcheck.results.verdict import Result
+from modelcheck.runner.cross_check.comparison import silenced
 from modelcheck.runner.drivers.searched import StateReader, StoredSearch
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.profile import Level, Profile
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import State
 
 # The budgets of the short profile.  The full one has `_FULL_EFFORT` times as much of each.

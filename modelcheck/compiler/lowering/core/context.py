@@ -27,10 +27,10 @@ from modelcheck.lang.components import Wiring
 from modelcheck.loader.declarations.annotations import evaluated_annotations
 from modelcheck.loader.declarations.classes import Method
 from modelcheck.loader.spec_file import LoadedFile
-from modelcheck.runtime.searches import Site
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.searches import Site
 
 Block: TypeAlias = tuple[tuple[Stmt, ...], bool]
 """Lowered statements, and whether control can fall through them."""

@@ -62,8 +62,8 @@ from modelcheck.loader.syntax import guard_domains
 from modelcheck.loader.syntax.leading_guards import Guard, conjuncts, names_in
 from modelcheck.loader.syntax.traversal import is_name
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.runtime.domains import CHECK
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.domains import CHECK
 
 PyDomain = Callable[..., Iterable[object]]
 """Computes a parameter's domain from the spec instance and the preceding arguments."""

@@ -72,8 +72,8 @@ from modelcheck.loader.errors.typing import (
 )
 from modelcheck.loader.syntax.traversal import located
 from modelcheck.passes.expr_properties import may_choose
-from modelcheck.runtime.iteration import iteration_keys, iteration_length
 from modelcheck.source.span import Span, is_generated
+from modelcheck.tier_runtime.iteration import iteration_keys, iteration_length
 
 UNSUPPORTED_BUILTINS: Final[tuple[tuple[object, str], ...]] = (
     *((builtin, "") for builtin in (float, hash, id, round, hasattr, callable, vars, dir)),

@@ -21,7 +21,7 @@ from enum import Enum
 from typing import Final
 
 from modelcheck.engines.native.abi.kernel_structs import MAX_CHOICES
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.span import NO_SPAN, Span
 
 SITE_SYMBOL: Final = "bailout.site"

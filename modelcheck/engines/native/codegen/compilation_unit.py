@@ -10,7 +10,7 @@ from modelcheck.engines.native.codegen.lowering import expressions
 from modelcheck.engines.native.codegen.lowering.context import LoweringContext
 from modelcheck.engines.native.llvm.emitter import FunctionEmitter, LLVMObject
 from modelcheck.ir.module import Module
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.frozen import frozen
 
 

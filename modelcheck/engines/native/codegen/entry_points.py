@@ -33,7 +33,7 @@ from modelcheck.engines.native.codegen.claims import ClaimEmitter
 from modelcheck.engines.native.llvm.emitter import I64, LLVMObject
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.frozen import frozen
 
 _MAX_STATE_BITS: Final = 8 << 20

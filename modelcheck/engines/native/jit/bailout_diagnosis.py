@@ -20,7 +20,7 @@ from modelcheck.engines.native.llvm.binding import LLVMObject
 from modelcheck.engines.options import OptLevel
 from modelcheck.host.cache import Cache
 from modelcheck.ir.module import Module
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 
 UNKNOWN_CAUSE: Final = Cause("a step or a claim exceeds the limits of compiled code")
 

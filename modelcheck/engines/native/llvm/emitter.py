@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 from modelcheck.engines.native import llvm
 from modelcheck.engines.native.abi.bailouts import SITE_SYMBOL, Bailout
 from modelcheck.engines.native.llvm.binding import LLVMObject
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.span import NO_SPAN, Span
 
 Value: TypeAlias = Any

@@ -37,7 +37,7 @@ from modelcheck.engines.native.search.state_store import (
 from modelcheck.engines.native.search.thread_pool import ThreadPool, thread_pool
 from modelcheck.engines.python.hidden_deadlock import MAX_TRACKED_ACTIONS
 from modelcheck.host.resources import resident_bytes
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 _KERNEL_TIME_SLICE_S: Final = 0.1
 """The target duration of a kernel call.  Limits are polled between calls."""

@@ -27,7 +27,7 @@ from modelcheck.engines.options import OptLevel
 from modelcheck.engines.python.refinement import RefinementChecker
 from modelcheck.host.cache import Cache
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.semantics.results.slowdown import Cause
+from modelcheck.results.slowdown import Cause
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

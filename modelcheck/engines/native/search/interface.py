@@ -16,7 +16,7 @@ from modelcheck.engines.native.search.state_store import WORD_BYTES, StateStore,
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.ir.module import Module
 from modelcheck.limits import Prefix, Progress
-from modelcheck.semantics.results.verdict import NO_LIMITS, Limits, Reason
+from modelcheck.results.verdict import NO_LIMITS, Limits, Reason
 from modelcheck.source.frozen import frozen
 
 if TYPE_CHECKING:  # This module must load without llvmlite.

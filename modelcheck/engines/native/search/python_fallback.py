@@ -34,9 +34,9 @@ from modelcheck.ir.module import Claim, Typed
 from modelcheck.ir.stmt import Function
 from modelcheck.passes.coverage_instrumentation import instrument_claims
 from modelcheck.passes.temporal_analysis import uses_action_predicates
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.interpreter.environment import UntestedOrder
 from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.trace import State
 from modelcheck.source.span import Span
 

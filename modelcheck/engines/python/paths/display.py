@@ -39,7 +39,7 @@ from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.event_loops import is_loop_class
 from modelcheck.lang.order import class_of, is_a, is_standard_namespace
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_DEPTH: Final = 8
 """Objects that are further from a field are shown only by their class."""

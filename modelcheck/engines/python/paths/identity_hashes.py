@@ -22,7 +22,7 @@ from typing import Final
 from modelcheck.engines.python.tier.watching.late_imports import ImportHook
 from modelcheck.lang.order import STANDARD_PACKAGES
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _UNCHANGED_PACKAGES: Final = (STANDARD_PACKAGES - {"asyncio"}) | {"modelcheck"}
 

@@ -40,7 +40,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.engines.python.paths.identity_hashes import has_constant_hash
 from modelcheck.lang.intrinsics import current_run
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _Reader: TypeAlias = Callable[[PyObject], Sequence[PyObject]]
 """Lists the parts of an object that code could observe."""

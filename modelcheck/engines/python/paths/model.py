@@ -35,14 +35,14 @@ from modelcheck.ir.module import Claim
 from modelcheck.ir.values import Value
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import Place
-from modelcheck.runtime.control import NeedsThread
-from modelcheck.runtime.description import ActionGuards, MethodDescription, SpecDescription
-from modelcheck.runtime.structure import PyObject, sort_key
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.control import NeedsThread
+from modelcheck.tier_runtime.description import ActionGuards, MethodDescription, SpecDescription
+from modelcheck.tier_runtime.structure import PyObject, sort_key
 
 _T = TypeVar("_T")
 

@@ -35,11 +35,11 @@ from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.ir.values import format_value
 from modelcheck.lang.intrinsics import handle_observer
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.module_places import Place
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.loop_activity import Effect, LoopActivity, Turn, Wait
 from modelcheck.semantics.trace import State, TrackedStates
 from modelcheck.source.explanation_faults import optional_explanation
+from modelcheck.tier_runtime.module_places import Place
+from modelcheck.tier_runtime.structure import PyObject
 
 if TYPE_CHECKING:
     from modelcheck.engines.python.paths.runs import Run

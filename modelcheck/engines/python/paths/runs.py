@@ -26,14 +26,14 @@ from modelcheck.lang import Disabled
 from modelcheck.lang.event_loops import is_loop_class
 from modelcheck.lang.intrinsics import OutsideRunError, SetMembers, current_run
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
-from modelcheck.runtime.description import (
+from modelcheck.tier_runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.tier_runtime.description import (
     MethodDescription,
     ObjectDescription,
     SpecDescription,
     TypeHint,
 )
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _T = TypeVar("_T")
 

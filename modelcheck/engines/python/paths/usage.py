@@ -6,8 +6,8 @@ import math
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.quoting import quote_names
+from modelcheck.tier_runtime.structure import PyObject
 
 _MANY_TIMES: Final = 10
 """A clock that has shown more times than this may be what has kept a search from ending."""

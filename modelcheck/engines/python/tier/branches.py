@@ -21,7 +21,7 @@ from typing import Final, TypeAlias
 
 from modelcheck.engines.model import WITNESS_RANKS, Branch, BranchRun, StepError
 from modelcheck.engines.python.choice_enumeration import InternedState
-from modelcheck.runtime.control import GUARD_PROBE, LOCATION_PROBE
+from modelcheck.tier_runtime.control import GUARD_PROBE, LOCATION_PROBE
 
 _MAX_PATHS: Final = 1 << 12
 

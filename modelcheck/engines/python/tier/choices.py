@@ -38,12 +38,17 @@ from modelcheck.host.watchdog import LimitExceeded
 from modelcheck.ir.values import Atom, Value, format_value
 from modelcheck.lang.intrinsics import SetMembers
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit, NeedsThread, SkippedError
-from modelcheck.runtime.description import TypeHint
-from modelcheck.runtime.structure import PyObject
 from modelcheck.semantics.interpreter.environment import HeldReference
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import SourceFile, Span, runs_generated_code
+from modelcheck.tier_runtime.control import (
+    MAX_ITERATIONS,
+    IterationLimit,
+    NeedsThread,
+    SkippedError,
+)
+from modelcheck.tier_runtime.description import TypeHint
+from modelcheck.tier_runtime.structure import PyObject
 
 _LINES_TESTED_IN_TURN: Final = 32
 """A shorter step is repeated only once, to find the line to blame."""

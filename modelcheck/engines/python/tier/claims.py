@@ -52,11 +52,11 @@ from modelcheck.lang.formulas import Formula
 from modelcheck.lang.intrinsics import Failure, current_run
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.processes import ALL_ENDED
-from modelcheck.runtime.control import MAX_ITERATIONS
-from modelcheck.runtime.description import MethodDescription
-from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.control import MAX_ITERATIONS
+from modelcheck.tier_runtime.description import MethodDescription
+from modelcheck.tier_runtime.structure import PyObject, attributes_of
 
 _RAISED: Final = object()
 """The verdict of an evaluation that raises, whatever the error."""

@@ -35,9 +35,9 @@ from modelcheck.engines.python.tier.memo.bindings import Binding, Callee
 from modelcheck.engines.python.tier.runs import UNRECORDED, MethodRunner, Recording, Selection
 from modelcheck.engines.python.tier.stored_orders import StoredOrders
 from modelcheck.ir.module import Action
-from modelcheck.runtime.slow_modes import SlowMode
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.slow_modes import SlowMode
+from modelcheck.tier_runtime.structure import PyObject
 
 _target: Final = attrgetter("target")
 

@@ -73,11 +73,15 @@ from modelcheck.engines.python.value_conversion import format_exception
 from modelcheck.ir.values import Value, format_value
 from modelcheck.lang.defaults import assign_defaults, copy_default
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.description import MethodDescription, ObjectDescription, SpecDescription
-from modelcheck.runtime.slow_modes import EAGER_MODES
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, attributes_of, leaf_key
 from modelcheck.semantics.interpreter.environment import PRESUMES_COPIES, HeldReference
 from modelcheck.semantics.trace import State
+from modelcheck.tier_runtime.description import (
+    MethodDescription,
+    ObjectDescription,
+    SpecDescription,
+)
+from modelcheck.tier_runtime.slow_modes import EAGER_MODES
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, attributes_of, leaf_key
 
 _ROOT_ATTRIBUTE: Final = "modelcheck_root"
 _THAWER_ATTRIBUTE: Final = "modelcheck_thawer"

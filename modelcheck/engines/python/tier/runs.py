@@ -49,13 +49,13 @@ from modelcheck.engines.python.tier.state.heap import ABSENT, EVERY_ORDER
 from modelcheck.lang import Disabled
 from modelcheck.lang.intrinsics import current_run
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.control import MAX_ITERATIONS, IterationLimit
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.slow_modes import SlowMode
-from modelcheck.runtime.structure import PyObject, UnsupportedObject
 from modelcheck.semantics.interpreter.environment import ComparedValue, HeldReference
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.process_errors import InvalidLocal
+from modelcheck.tier_runtime.control import MAX_ITERATIONS, IterationLimit
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.slow_modes import SlowMode
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject
 
 new_tuple: Final[PyObject] = tuple.__new__
 """Makes a named tuple without its constructor, which is Python code and slow."""

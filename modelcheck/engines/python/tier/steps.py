@@ -38,9 +38,9 @@ from modelcheck.engines.python.tier.runs import MethodRunner, Selection, Selecto
 from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.step_cache import StepCache
 from modelcheck.ir.module import Action
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import PyObject
 
 THOROUGH_RUNS: Final = 16
 SAMPLE_PERIOD: Final = 31

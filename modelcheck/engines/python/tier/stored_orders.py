@@ -25,9 +25,9 @@ from modelcheck.engines.python.tier.audit import comparison
 from modelcheck.engines.python.tier.runs import MethodRunner
 from modelcheck.engines.python.tier.state.errors import SetOrderDependence
 from modelcheck.engines.python.tier.state.heap import Node
-from modelcheck.runtime.structure import PyObject, exact_shape
-from modelcheck.runtime.unordered_list import UnorderedList
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.structure import PyObject, exact_shape
+from modelcheck.tier_runtime.unordered_list import UnorderedList
 
 
 class StoredOrders:

@@ -51,11 +51,11 @@ from modelcheck.lang.intrinsics import Failure, OutsideRunError
 from modelcheck.lang.sorts import Sort
 from modelcheck.limits import PAYING_ADVICE
 from modelcheck.logs.events import matches
-from modelcheck.runtime.control import MAX_ITERATIONS
-from modelcheck.runtime.description import ParameterDomain, SpecDescription
-from modelcheck.runtime.structure import PyObject
+from modelcheck.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.semantics.interpreter.environment import PRESUMES_VALUES
-from modelcheck.semantics.results.slowdown import Cause, Effect, Slowdown
+from modelcheck.tier_runtime.control import MAX_ITERATIONS
+from modelcheck.tier_runtime.description import ParameterDomain, SpecDescription
+from modelcheck.tier_runtime.structure import PyObject
 
 _MIN_SLOW_STATES: Final = 1000
 

@@ -69,9 +69,9 @@ from modelcheck.loader.syntax.processes.generators import (
 )
 from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
 from modelcheck.loader.syntax.traversal import bound_names, is_name, of_type, walk
-from modelcheck.runtime.failed_guards import CodeLine, RaiseNote
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import is_generated, origin_of
+from modelcheck.tier_runtime.failed_guards import CodeLine, RaiseNote
 
 MAX_STATEMENTS: Final = 30_000
 """The most statements that one process may expand to, since nested `finally`s multiply."""

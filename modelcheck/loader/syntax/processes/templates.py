@@ -47,8 +47,8 @@ _HOMES: Final = {
     "MISSING": "dataclasses",
     "Union": "typing",
     "dataclass": "dataclasses",
-    "iteration_keys": "modelcheck.runtime.iteration",
-    "iteration_length": "modelcheck.runtime.iteration",
+    "iteration_keys": "modelcheck.tier_runtime.iteration",
+    "iteration_length": "modelcheck.tier_runtime.iteration",
     **dict.fromkeys(lang.PUBLIC_NAMES, "modelcheck.lang"),
     **dict.fromkeys(
         (

@@ -35,7 +35,7 @@ from modelcheck.proofs.every_size.encoding.values import (
 )
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, fresh_constant, z3
-from modelcheck.semantics.results.proof import CardinalityAxiom
+from modelcheck.results.proof import CardinalityAxiom
 from modelcheck.source.frozen import frozen
 
 

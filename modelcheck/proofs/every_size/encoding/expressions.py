@@ -53,7 +53,7 @@ from modelcheck.proofs.every_size.encoding.values import Value
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
-from modelcheck.semantics.results.proof import EncodingExtension
+from modelcheck.results.proof import EncodingExtension
 from modelcheck.source.frozen import frozen
 
 _EMPTY: Final = fo.SetPredicate(NeverType(), lambda _: False)

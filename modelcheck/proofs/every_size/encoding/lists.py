@@ -31,7 +31,7 @@ from modelcheck.proofs.every_size.encoding.values import Number, SymbolicList, V
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
-from modelcheck.semantics.results.proof import EncodingExtension
+from modelcheck.results.proof import EncodingExtension
 
 Evaluator: TypeAlias = Callable[[Expr, FirstOrderEnv], Value]
 

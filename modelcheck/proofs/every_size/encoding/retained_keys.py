@@ -20,7 +20,7 @@ from modelcheck.proofs.every_size.encoding import values as fo
 from modelcheck.proofs.every_size.encoding.signature import Signature, forall
 from modelcheck.proofs.every_size.encoding.transition_system import FirstOrderSystem
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, conj_all, disj, z3
-from modelcheck.semantics.results.proof import TOTALITY_LEMMA_PREFIX
+from modelcheck.results.proof import TOTALITY_LEMMA_PREFIX
 
 _NAME: Final = f"{TOTALITY_LEMMA_PREFIX}the initial state"
 _INTEGER_KEYS: Final = range(17)

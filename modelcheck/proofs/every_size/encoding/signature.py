@@ -31,8 +31,8 @@ from modelcheck.proofs.every_size.encoding.type_predicates import (
 from modelcheck.proofs.every_size.encoding.values import Value
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.results.proof import EncodingExtension
 from modelcheck.semantics.interpreter.domains import enumerate_type, is_instance
-from modelcheck.semantics.results.proof import EncodingExtension
 
 _MAX_ENUMERATED_RANGE: Final = 16
 """Integer ranges up to this size are enumerated instead of quantified."""

@@ -44,8 +44,8 @@ from modelcheck.proofs.every_size.encoding.values import Value
 from modelcheck.proofs.one_size.values.algebra import EncodingError, located_at
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula, Term, z3
+from modelcheck.results.proof import EncodingExtension
 from modelcheck.semantics.interpreter.domains import enumerate_type
-from modelcheck.semantics.results.proof import EncodingExtension
 from modelcheck.source.frozen import frozen
 
 _MAX_INITIAL_CASES: Final = 64

@@ -34,7 +34,7 @@ from modelcheck.proofs.smt.terms import (
     subterms_with_op,
     z3,
 )
-from modelcheck.semantics.results.proof import LoopExemption, LoopForm
+from modelcheck.results.proof import LoopExemption, LoopForm
 from modelcheck.source.frozen import frozen
 
 MANY_INVARIANTS: Final = 32

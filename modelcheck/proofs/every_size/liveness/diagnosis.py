@@ -42,7 +42,7 @@ from modelcheck.proofs.every_size.liveness.queries import LivenessQuery, QueryKi
 from modelcheck.proofs.every_size.liveness.rule import ExtendedConditions, Rule
 from modelcheck.proofs.every_size.liveness.termination import RankedMeasure
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, disj_all, neg
-from modelcheck.semantics.results.proof import LivenessArgument, LivenessHints
+from modelcheck.results.proof import LivenessArgument, LivenessHints
 from modelcheck.source.quoting import quote_names
 
 _SMALLER_STEPS_ADVICE: Final = (

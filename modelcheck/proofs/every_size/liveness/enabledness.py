@@ -61,7 +61,7 @@ from modelcheck.proofs.every_size.proof_form.pipeline import ProofForm
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula
-from modelcheck.semantics.results.proof import LivenessHints
+from modelcheck.results.proof import LivenessHints
 from modelcheck.source.frozen import frozen
 
 _STRICT: Final = (tuple, ex.SetBinary, ex.SetLiteral, ex.Store, ex.MakeRecord, ex.MakeTuple)

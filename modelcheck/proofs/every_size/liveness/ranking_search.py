@@ -37,7 +37,7 @@ from modelcheck.proofs.every_size.liveness.measures import Movement, PointwiseMe
 from modelcheck.proofs.every_size.liveness.rule import Rule
 from modelcheck.proofs.every_size.solving.native_instantiation import NativeRefuter
 from modelcheck.proofs.smt.terms import Formula, neg
-from modelcheck.semantics.results.proof import LivenessHints
+from modelcheck.results.proof import LivenessHints
 
 _ATTEMPTS: Final = ({"rlimit": 60_000},)
 """One brief run of z3 for each of the many questions.  If it gives up, the answer counts as no."""

@@ -44,7 +44,7 @@ from modelcheck.proofs.every_size.liveness.queries import (
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.terms import Formula
-from modelcheck.semantics.results.proof import LivenessHints
+from modelcheck.results.proof import LivenessHints
 from modelcheck.source.frozen import frozen
 
 _NO_RULE: Final = "a formula other than `leads_to` or `eventually` of conditions on one state"

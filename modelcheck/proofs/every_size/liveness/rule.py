@@ -59,7 +59,7 @@ from modelcheck.proofs.every_size.proof_form.pipeline import ProofForm
 from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt.terms import Formula
-from modelcheck.semantics.results.proof import LivenessHints
+from modelcheck.results.proof import LivenessHints
 from modelcheck.source.frozen import frozen
 
 

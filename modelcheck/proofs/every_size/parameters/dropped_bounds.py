@@ -47,9 +47,9 @@ from modelcheck.proofs.every_size.parameters.dependency_analysis import (
 from modelcheck.proofs.every_size.parameters.user_locations import user_location
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
-from modelcheck.runtime.description import TypeHint
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.span import SourceFile, Span
+from modelcheck.tier_runtime.description import TypeHint
 
 _DROPPABLE: Final = (Interval, Ge, Gt, Le, Lt, Len, MinLen, MaxLen, MultipleOf)
 """The metadata that only restricts values.  Any other is refused if it is dependent."""

@@ -59,7 +59,7 @@ from modelcheck.passes.simplify import FALSE, conjunction, negation
 from modelcheck.proofs.every_size.encoding.expressions import is_parallel
 from modelcheck.proofs.every_size.proof_form.expr_builders import components, let_all, temporary
 from modelcheck.proofs.every_size.proof_form.loop_reduction import reduce_loop
-from modelcheck.semantics.results.proof import LoopForm
+from modelcheck.results.proof import LoopForm
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
 

@@ -47,7 +47,7 @@ from modelcheck.proofs.every_size.proof_form.running_loops import (
     is_running,
     track_running_loops,
 )
-from modelcheck.semantics.results.proof import LoopExemption
+from modelcheck.results.proof import LoopExemption
 from modelcheck.source.frozen import frozen
 
 

@@ -47,7 +47,7 @@ from modelcheck.ir.module import Action, Claim, Field, Typed
 from modelcheck.ir.traversal import expand_statements
 from modelcheck.ir.writes import written_locals
 from modelcheck.proofs.every_size.proof_form.loop_splitting import Cut, jump_of, live_locals
-from modelcheck.semantics.results.proof import LoopExemption
+from modelcheck.results.proof import LoopExemption
 
 RUNNING: Final = st.FieldPlace("#running", ty.INT)
 """The number of the loop at which the run is, or 0 between steps."""

@@ -31,7 +31,7 @@ from modelcheck.proofs.smt.cancellation import CancellationCheck
 from modelcheck.proofs.smt.smtlib import check_quantified_script, check_script, to_quantified_smtlib
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, conj, fresh_constant, implies, neg, z3
-from modelcheck.semantics.results import proof
+from modelcheck.results import proof
 from modelcheck.source.frozen import frozen
 
 _UNSAT = proof.ExpectedStatus.UNSATISFIABLE

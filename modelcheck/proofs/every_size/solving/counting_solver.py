@@ -32,7 +32,7 @@ from modelcheck.proofs.every_size.solving import model_finding as nnf
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Unsat, check_with_deadline, model_of
 from modelcheck.proofs.smt.terms import Formula, Term, Z3Error, fresh_bool, fresh_constant, z3
-from modelcheck.semantics.results.proof import CardinalityAxiom
+from modelcheck.results.proof import CardinalityAxiom
 from modelcheck.source.frozen import frozen
 
 _MARK: Final = "is marked!"

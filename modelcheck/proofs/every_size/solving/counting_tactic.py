@@ -45,7 +45,7 @@ from modelcheck.proofs.every_size.solving.counting_solver import (
 )
 from modelcheck.proofs.every_size.solving.model_finding import ground_tuples
 from modelcheck.proofs.smt.terms import Formula, Term, fresh_constant, int_value_in, z3
-from modelcheck.semantics.results.proof import CardinalityAxiom
+from modelcheck.results.proof import CardinalityAxiom
 
 _EFFORT: Final = 2_000_000
 """z3's resource units for one query."""

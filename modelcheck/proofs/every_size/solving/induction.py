@@ -67,8 +67,8 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.solver import SolverAnswer, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, int_value_in, z3
-from modelcheck.semantics.results.proof import Hints
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import Hints
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
 

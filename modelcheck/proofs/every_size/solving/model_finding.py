@@ -27,8 +27,8 @@ from modelcheck.proofs.every_size.solving.venn_regions import EmptyRegions
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Sat, SolverAnswer, Unknown, Unsat, check_with_deadline
 from modelcheck.proofs.smt.terms import Formula, Term, fresh_bool, fresh_constant, z3
-from modelcheck.semantics.results.proof import CardinalityAxiom
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import CardinalityAxiom
+from modelcheck.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 _MAX_ANONYMOUS_ELEMENTS: Final = 3

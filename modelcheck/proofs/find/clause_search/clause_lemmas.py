@@ -45,9 +45,9 @@ from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.added_lemmas import add_inferred_lemmas, reserved_names
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
 from modelcheck.proofs.smt.cancellation import time_share
+from modelcheck.results.proof import CounterexampleToInduction, InferredLemma, LoopForm
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import CounterexampleToInduction, InferredLemma, LoopForm
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 

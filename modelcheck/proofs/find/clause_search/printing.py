@@ -46,7 +46,7 @@ from modelcheck.proofs.find.clause_search.problem import Problem
 from modelcheck.proofs.find.clause_search.python_syntax import Clause, Loop, fill
 from modelcheck.proofs.find.clause_search.thresholds import Threshold
 from modelcheck.proofs.find.ic3.lemma_printer import unused_name
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.results.proof import InferredLemma
 
 _Terms: TypeAlias = list[ast.expr | None]
 """The source of each argument; `None` for one that a loop has yet to bind."""

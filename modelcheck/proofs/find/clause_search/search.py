@@ -22,7 +22,7 @@ from modelcheck.proofs.find.clause_search.samples import Samples
 from modelcheck.proofs.find.clause_search.separation import Order
 from modelcheck.proofs.find.clause_search.sizes import MAX_SIZE, Scope, plan_sizes
 from modelcheck.proofs.find.clause_search.walks import Walker
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.results.proof import InferredLemma
 
 _LANES: Final = 2048
 _TINY_SIZE: Final = 2

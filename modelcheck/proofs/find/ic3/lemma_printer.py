@@ -52,7 +52,7 @@ from modelcheck.proofs.find.ic3.predicate_templates import (
 )
 from modelcheck.proofs.find.ic3.separation import OpenLiteral
 from modelcheck.proofs.process_queries import query_subject, with_queries
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.results.proof import InferredLemma
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import string_literal
 

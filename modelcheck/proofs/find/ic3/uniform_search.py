@@ -72,7 +72,7 @@ from modelcheck.proofs.smt.terms import (
     is_true_in,
     neg,
 )
-from modelcheck.semantics.results.proof import InferredLemma
+from modelcheck.results.proof import InferredLemma
 
 _MAX_COUNTEREXAMPLES: Final = 250
 _FEW_RETRACTIONS: Final = 4

@@ -60,8 +60,8 @@ from modelcheck.proofs.find.lists.terms import (
     variable_relation,
 )
 from modelcheck.proofs.process_queries import frames_by_label
+from modelcheck.results.proof import InferredLemma
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import InferredLemma
 
 _MAX_LEMMAS: Final = 250
 """The most clauses in one round, since each is compiled, encoded and assumed."""

@@ -39,9 +39,9 @@ from modelcheck.ir.type_relations import is_unassigned
 from modelcheck.passes.simplify import disjunction, negation
 from modelcheck.proofs.find.ic3.lemma_printer import print_candidate, unused_name
 from modelcheck.proofs.process_queries import frames_by_label, label_tests
+from modelcheck.results.proof import InferredLemma
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.domains import enumerate_type
-from modelcheck.semantics.results.proof import InferredLemma
 
 Premise: TypeAlias = Expr | ex.Generator
 """A condition, or a loop without conditions of its own."""

@@ -35,9 +35,9 @@ from modelcheck.proofs.prove.explicit.counterexamples import try_instantiate_spe
 from modelcheck.proofs.prove.preparation.added_lemmas import add_inferred_lemmas
 from modelcheck.proofs.prove.preparation.smt_encoding import encode_spec
 from modelcheck.proofs.smt.terms import Term, conj, fresh_bool, implies, neg
+from modelcheck.results.proof import InferredLemma
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import InferredLemma
-from modelcheck.semantics.results.verdict import Reason
 
 _Query = TypeVar("_Query", bound=Hashable)
 

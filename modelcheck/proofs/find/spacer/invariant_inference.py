@@ -24,7 +24,7 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.solver import Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 _PARAMETER_BOUNDS: Final = (4, 7, 10, 20)

@@ -24,7 +24,7 @@ from modelcheck.proofs.one_size.induction.k_induction import Goal
 from modelcheck.proofs.smt import terms as smt
 from modelcheck.proofs.smt.solver import Unknown, answer_after_error
 from modelcheck.proofs.smt.terms import Formula, Term, as_term, conj, z3
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 _PORTFOLIO: Final = (dict[str, bool](), {"spacer.ground_pobs": False}, {"spacer.global": True})

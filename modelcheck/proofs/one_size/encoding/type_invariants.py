@@ -20,7 +20,7 @@ from modelcheck.proofs.one_size.values.flattening import flatten, key_domain
 from modelcheck.proofs.one_size.values.types import Symbolic, SymbolicMap, SymbolicRecord
 from modelcheck.proofs.smt.integers import SymbolicInt, concrete, less_or_equal
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, implies, neg
-from modelcheck.semantics.results.proof import TOTALITY_LEMMA_PREFIX
+from modelcheck.results.proof import TOTALITY_LEMMA_PREFIX
 
 
 def erase_int_bounds(type_: Type) -> Type:

@@ -37,7 +37,7 @@ from modelcheck.proofs.one_size.induction.virtual_substitution import init_exist
 from modelcheck.proofs.smt.cancellation import CancellationCheck, never_cancel
 from modelcheck.proofs.smt.smtlib import to_smtlib
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj_all, neg
-from modelcheck.semantics.results.proof import ExpectedStatus, InductionProof, Obligation
+from modelcheck.results.proof import ExpectedStatus, InductionProof, Obligation
 
 
 class InvalidCertificateError(Exception):

@@ -46,8 +46,8 @@ from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt.integers import BitVectorEncoding
 from modelcheck.proofs.smt.solver import Sat, Solver, SolverAnswer, Unknown, Unsat
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, is_true_in, neg
-from modelcheck.semantics.results.proof import BOUNDS_LEMMA_PREFIX
-from modelcheck.semantics.results.verdict import Reason, Violated
+from modelcheck.results.proof import BOUNDS_LEMMA_PREFIX
+from modelcheck.results.verdict import Reason, Violated
 from modelcheck.semantics.trace import NO_INITIAL_STATE, Step, Trace
 from modelcheck.source.frozen import frozen
 

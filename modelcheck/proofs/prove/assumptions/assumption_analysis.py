@@ -39,10 +39,10 @@ from modelcheck.proofs.prove.explicit.counterexamples import (
 )
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
+from modelcheck.results.proof import AssumptionNecessity, ParameterCounterexample
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 
 _MAX_TRACE_LENGTH: Final = 8

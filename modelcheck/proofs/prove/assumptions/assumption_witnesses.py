@@ -38,9 +38,9 @@ from modelcheck.proofs.smt.cancellation import (
 )
 from modelcheck.proofs.smt.solver import Sat, Solver, Unsat
 from modelcheck.proofs.smt.terms import Formula, Term, conj, conj_all, neg
+from modelcheck.results.proof import AssumptionNecessity, ParameterCounterexample
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import AssumptionNecessity, ParameterCounterexample
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.source.frozen import frozen
 
 _Sizes: TypeAlias = Mapping[str, int]

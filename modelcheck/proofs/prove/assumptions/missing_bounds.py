@@ -28,8 +28,8 @@ from modelcheck.proofs.one_size.induction.k_induction import Refuted
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.smt.cancellation import catch_cancellation
-from modelcheck.semantics.results.proof import LowerBound
-from modelcheck.semantics.results.verdict import Violated
+from modelcheck.results.proof import LowerBound
+from modelcheck.results.verdict import Violated
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 

@@ -50,9 +50,9 @@ from modelcheck.proofs.prove.cross_check.branch_log import Kind, Outcome, Site
 from modelcheck.proofs.prove.cross_check.constructed_steps import ConstructedSteps, Probe
 from modelcheck.proofs.prove.cross_check.value_mutation import EmptyTypeError, mutate
 from modelcheck.proofs.prove.explicit.live_walk import format_claim
+from modelcheck.results.verdict import BranchCount, CrossCheck, Disagreement
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.verdict import BranchCount, CrossCheck, Disagreement
 from modelcheck.semantics.trace import State, Step
 
 _SAMPLES: Final = 3

@@ -83,11 +83,8 @@ from modelcheck.proofs.prove.explicit.live_walk import LiveWalk, format_claim
 from modelcheck.proofs.prove.preparation.relational_form import list_form
 from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.terms import Formula, Term, conj
-from modelcheck.runner.cross_check import cross_check, silenced
-from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results.proof import ClaimProof
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.proof import ClaimProof
+from modelcheck.results.verdict import (
     NO_LIMITS,
     CrossCheck,
     Holds,
@@ -98,6 +95,9 @@ from modelcheck.semantics.results.verdict import (
     Violated,
     withdraw,
 )
+from modelcheck.runner.cross_check.comparison import cross_check, silenced
+from modelcheck.runner.spec_loading import PreparedSpec
+from modelcheck.semantics.interpreter.environment import Misspeculation
 from modelcheck.semantics.trace import Binding, State, Step, Trace
 from modelcheck.source.diagnostic import ModelcheckError
 from modelcheck.source.explanation_faults import optional_explanation

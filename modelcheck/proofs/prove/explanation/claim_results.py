@@ -25,7 +25,7 @@ from modelcheck.proofs.prove.assumptions.assumption_witnesses import WitnessSear
 from modelcheck.proofs.prove.explanation.failures import FailureExplainer
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.smt.cancellation import catch_cancellation
-from modelcheck.semantics.results.proof import AssumptionNecessity, LivenessHints
+from modelcheck.results.proof import AssumptionNecessity, LivenessHints
 
 
 class ClaimResults(NamedTuple):

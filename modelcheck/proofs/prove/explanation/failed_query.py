@@ -26,8 +26,8 @@ from modelcheck.proofs.prove.explanation.query_traces import SIZE_BOUNDS, QueryT
 from modelcheck.proofs.prove.explanation.refutation import Refuter
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.semantics.results.proof import LivenessHints
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import LivenessHints
+from modelcheck.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 

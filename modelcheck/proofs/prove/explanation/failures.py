@@ -42,9 +42,9 @@ from modelcheck.proofs.prove.explanation.failed_query import Explanation, Failed
 from modelcheck.proofs.prove.explanation.query_traces import QueryTracer
 from modelcheck.proofs.prove.explanation.refutation import Refuter
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.proof import LivenessHints
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import LivenessHints
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.frozen import frozen
 from modelcheck.source.quoting import quote_names
 

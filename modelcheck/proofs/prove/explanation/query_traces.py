@@ -49,7 +49,7 @@ from modelcheck.proofs.every_size.solving.bounded_sorts import BoundedSorts
 from modelcheck.proofs.one_size.induction.k_induction import InductionFailure
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.prove.explanation.small_models import ModelSearch, SmallModel
-from modelcheck.semantics.results.proof import negative_parameters
+from modelcheck.results.proof import negative_parameters
 from modelcheck.semantics.trace import State, Step, Trace, format_binding
 from modelcheck.source.frozen import frozen
 

@@ -26,8 +26,8 @@ from modelcheck.proofs.prove.assumptions.assumption_witnesses import SMALL_SIZE
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.proofs.prove.explicit.larger_quotas import LARGER_QUOTA
 from modelcheck.proofs.prove.induction import FixedSizeProver
+from modelcheck.results.verdict import Reason, Violated
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
 
 

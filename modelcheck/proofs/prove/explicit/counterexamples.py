@@ -38,6 +38,8 @@ from modelcheck.passes.temporal_analysis import reads_state
 from modelcheck.proofs import budgets
 from modelcheck.proofs.every_size.parameters.model_sizes import ModelSizes, ParameterValues
 from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
+from modelcheck.results.vacuity import VacuousPass
+from modelcheck.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
@@ -52,8 +54,6 @@ from modelcheck.semantics.interpreter.environment import (
     Misspeculation,
 )
 from modelcheck.semantics.interpreter.evaluation import evaluate
-from modelcheck.semantics.results.vacuity import VacuousPass
-from modelcheck.semantics.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.semantics.trace import Binding, State, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
 from modelcheck.source.frozen import frozen

@@ -43,11 +43,11 @@ from modelcheck.proofs.every_size.proof_form.loop_splitting import Cut
 from modelcheck.proofs.every_size.proof_form.pipeline import ProofForm, proof_form
 from modelcheck.proofs.every_size.proof_form.replay import fragment_steps
 from modelcheck.proofs.prove.explicit import counterexamples
-from modelcheck.runner.cross_check import silenced
+from modelcheck.results.proof import LoopExemption
+from modelcheck.runner.cross_check.comparison import silenced
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Env, Misspeculation
 from modelcheck.semantics.interpreter.evaluation import evaluate
-from modelcheck.semantics.results.proof import LoopExemption
 from modelcheck.semantics.trace import State, Step
 
 _WALKS: Final = 4

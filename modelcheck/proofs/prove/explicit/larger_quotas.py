@@ -21,8 +21,8 @@ from modelcheck.limits import Deadline
 from modelcheck.proofs.every_size.parameters.symbolic_parameters import UnboundedSorts
 from modelcheck.proofs.one_size.induction.k_induction import Refuted
 from modelcheck.proofs.prove.explicit import counterexamples
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Violated
 
 LARGER_QUOTA: Final = 2
 """The least quota with which an element can act twice."""

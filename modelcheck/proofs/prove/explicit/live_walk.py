@@ -49,8 +49,9 @@ from modelcheck.ir.types import IntType, RecordType, SetType, Type, UnionType
 from modelcheck.ir.values import Record, Value, format_value
 from modelcheck.proofs.one_size.encoding.concrete_steps import Encoding
 from modelcheck.proofs.prove.explicit.counterexamples import format_sizes
-from modelcheck.runner.cross_check import interpret_call, spec_file
-from modelcheck.runner.drivers.cross_check_views import to_plain
+from modelcheck.results.verdict import Disagreement
+from modelcheck.runner.cross_check.comparison import interpret_call, spec_file
+from modelcheck.runner.cross_check.engine_views import to_plain
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter import domains
 from modelcheck.semantics.interpreter.environment import Env, EvaluationError
@@ -61,7 +62,6 @@ from modelcheck.semantics.interpreter.transition_system import (
     first_ordinary_step,
     named_fields,
 )
-from modelcheck.semantics.results.verdict import Disagreement
 from modelcheck.semantics.saved_references import saves_references
 from modelcheck.semantics.trace import Binding, State, Step
 

@@ -19,8 +19,8 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.engines.symmetry_group import TRIVIAL_GROUP, SymmetryGroup
 from modelcheck.limits import CancelledError, Deadline, MemoryLimitExceeded, TimeLimitExceeded
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers.native_search import NativeSearch, SafetySearch
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.semantics.trace import State
 
 _NO_CLAIMS: Final = frozenset[str]()

@@ -32,8 +32,8 @@ from modelcheck.ir.traversal import map_parts
 from modelcheck.ir.types import EnumType, RecordType
 from modelcheck.lang import invariant, the
 from modelcheck.loader.errors.loading import CompilerFailure
+from modelcheck.results.proof import InferredLemma
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
-from modelcheck.semantics.results.proof import InferredLemma
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.explanation_faults import report_internal_error
 

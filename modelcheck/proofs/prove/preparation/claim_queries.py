@@ -47,8 +47,8 @@ from modelcheck.proofs.prove.preparation.smt_encoding import (
     reporting_encoding_errors,
 )
 from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.semantics.results.proof import LivenessHints
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.proof import LivenessHints
+from modelcheck.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 

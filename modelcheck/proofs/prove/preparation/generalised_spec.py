@@ -54,8 +54,8 @@ from modelcheck.proofs.every_size.proof_form.pipeline import ProofForm, proof_fo
 from modelcheck.proofs.one_size.encoding.type_invariants import erase_int_bounds
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.prove.preparation.uniformity import check_uniform
+from modelcheck.results.proof import EncodingExtension, LoopForm
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.proof import EncodingExtension, LoopForm
 from modelcheck.source.frozen import frozen
 
 

@@ -35,9 +35,9 @@ from modelcheck.proofs.every_size.parameters.recompilation import recompile_for_
 from modelcheck.proofs.every_size.parameters.symbolic_parameters import is_first_order
 from modelcheck.proofs.prove.errors import NotEncodable
 from modelcheck.proofs.prove.explicit.counterexamples import confirm_violation, instantiate_spec
+from modelcheck.results.verdict import Result
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.semantics.history_vocabulary import PROOF_ONLY_FIELDS
-from modelcheck.semantics.results.verdict import Result
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.span import NO_SPAN, Span

@@ -52,11 +52,11 @@ from modelcheck.proofs.prove.side_conditions.side_proofs import (
 )
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
+from modelcheck.results.proof import InductionProof
+from modelcheck.results.verdict import Reason, Violated
 from modelcheck.runner.iteration_limits import limited_loops, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
-from modelcheck.semantics.results.proof import InductionProof
-from modelcheck.semantics.results.verdict import Reason, Violated
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 

@@ -51,8 +51,8 @@ from modelcheck.proofs.prove.side_conditions import overflows, side_proofs
 from modelcheck.proofs.prove.side_conditions.bounds_houdini import Blame, BoundsHoudini
 from modelcheck.proofs.smt.cancellation import time_share
 from modelcheck.proofs.smt.solver import Unknown
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 Encoding: TypeAlias = SymbolicSystem | VerificationConditions

@@ -60,8 +60,8 @@ from modelcheck.proofs.smt.cancellation import (
 from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
+from modelcheck.results.verdict import Reason, Result
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Reason, Result
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span

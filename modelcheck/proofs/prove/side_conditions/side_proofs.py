@@ -16,9 +16,9 @@ from modelcheck.proofs.one_size.induction.k_induction import (
     prove_by_induction,
 )
 from modelcheck.proofs.prove.explicit import counterexamples
+from modelcheck.results.verdict import Limits, Reason, Result
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
-from modelcheck.semantics.results.verdict import Limits, Reason, Result
 
 _MAX_K: Final = 3
 _MAX_SEARCHED_STATES: Final = 200_000

@@ -17,7 +17,7 @@ from typing import Final
 
 from modelcheck.proofs.prove.errors import CertificateDigestMismatch, UnreadableCertificate
 from modelcheck.report.json_values import Json
-from modelcheck.semantics.results import proof
+from modelcheck.results import proof
 from modelcheck.source.decoding import is_json_list, is_json_object, read_text
 from modelcheck.source.diagnostic import ConfigError
 

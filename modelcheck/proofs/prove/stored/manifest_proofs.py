@@ -40,9 +40,9 @@ from modelcheck.proofs.smt.cancellation import translate_z3_errors
 from modelcheck.proofs.smt.context import using_context
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.report.notes import cross_check_note
+from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import check_presumptions, with_presumptions
-from modelcheck.semantics.results.verdict import Reason
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 

@@ -73,12 +73,12 @@ from modelcheck.proofs.smt.context import using_context
 from modelcheck.proofs.smt.smtlib import check_script
 from modelcheck.proofs.smt.solver import Sat, Unknown
 from modelcheck.proofs.smt.terms import z3
+from modelcheck.results import proof
+from modelcheck.results.proof import Certificate, InductionProof
+from modelcheck.results.verdict import RecheckResult, UnknownObligation
 from modelcheck.runner import spec_loading
 from modelcheck.runner.speculation import with_presumptions
 from modelcheck.semantics.interpreter.environment import Misspeculation
-from modelcheck.semantics.results import proof
-from modelcheck.semantics.results.proof import Certificate, InductionProof
-from modelcheck.semantics.results.verdict import RecheckResult, UnknownObligation
 from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.quoting import quote_names
 

@@ -40,8 +40,8 @@ from modelcheck.proofs.every_size.proof_form.pipeline import proof_form
 from modelcheck.proofs.every_size.proof_form.replay import OriginalSteps
 from modelcheck.proofs.one_size.values.algebra import EncodingError
 from modelcheck.proofs.smt.cancellation import never_cancel
+from modelcheck.results.proof import LoopForm
 from modelcheck.semantics.interpreter.transition_system import successors
-from modelcheck.semantics.results.proof import LoopForm
 from modelcheck.semantics.trace import Binding, State, Step
 
 _MAX_STEPS: Final = 3

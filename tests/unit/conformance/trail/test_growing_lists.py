@@ -15,7 +15,7 @@ from support.fuzzing import example_count
 
 from modelcheck import limits
 from modelcheck.cli.main import run
-from modelcheck.conformance import command
+from modelcheck.commands import conform as command
 from modelcheck.conformance.dispatch import decide
 from modelcheck.conformance.request import ConformRequest
 from modelcheck.conformance.search.depth_first import NO_RULES
@@ -32,7 +32,7 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.ir.types import INT, ListType
 from modelcheck.limits import Progress
 from modelcheck.logs.events import ANY, LogEvent, Observation, Origin, StepPattern
-from modelcheck.report.results.conformance import Conformance, ConformanceVerdict
+from modelcheck.results.conformance import Conformance, ConformanceVerdict
 
 REPLICATION = Path(__file__).with_name("replication.py")
 

@@ -26,7 +26,7 @@ from modelcheck.conformance.trail.engine import search_in_place
 from modelcheck.engines.model import StepError
 from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.logs.events import ANY, LogEvent, Observation, Origin, StepPattern
-from modelcheck.semantics.results.verdict import Limits
+from modelcheck.results.verdict import Limits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

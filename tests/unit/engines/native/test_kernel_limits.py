@@ -32,7 +32,7 @@ from modelcheck.engines.native.search.bfs import parallel_bfs
 from modelcheck.engines.native.search.interface import SearchConfig
 from modelcheck.engines.native.search.memory import MemoryBudget
 from modelcheck.engines.native.search.state_store import WorkerBuffers, max_buffer_capacity
-from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.results.verdict import Limits, Reason
 
 
 @pytest.mark.parametrize("max_states", [(1 << 64) - 1, 1 << 64, (1 << 64) + 1])

@@ -34,7 +34,7 @@ from modelcheck.engines.native.search.bfs import parallel_bfs
 from modelcheck.engines.native.search.interface import SearchConfig
 from modelcheck.engines.native.search.memory import MemoryBudget, Region
 from modelcheck.limits import Deadline, Progress
-from modelcheck.semantics.results.verdict import Limits, Reason
+from modelcheck.results.verdict import Limits, Reason
 
 SMALL = SearchConfig(
     ACTIONS, keep_going=True, buckets=1, buffer_capacity=1, initial_work=1, parallel_threshold=1

@@ -29,8 +29,7 @@ from modelcheck.lang import (
     step_invariant,
     subsets,
 )
-from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     ActionCount,
     AssumptionResult,
     Completeness,
@@ -43,6 +42,7 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.semantics.trace import Trace
 
 EXHAUSTIVE = Holds(Completeness(Method.EXHAUSTIVE, None))

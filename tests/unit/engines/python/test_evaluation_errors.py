@@ -28,8 +28,7 @@ from modelcheck.lang import (
     require,
     step_invariant,
 )
-from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Completeness,
     Holds,
     Inconclusive,
@@ -39,6 +38,7 @@ from modelcheck.semantics.results.verdict import (
     Statistics,
     Violated,
 )
+from modelcheck.runner.drivers.python import Options, explore
 from modelcheck.source.diagnostic import InternalError
 
 KEEP_GOING = Options(keep_going=True)

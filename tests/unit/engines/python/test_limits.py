@@ -11,8 +11,7 @@ from support.manual_programs import program_from_class
 
 from modelcheck.lang import Ordered, Spec, action, cover, final, init, invariant, oneof, require
 from modelcheck.limits import Deadline, Progress, StageProgress
-from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     NO_LIMITS,
     Completeness,
     Holds,
@@ -25,6 +24,7 @@ from modelcheck.semantics.results.verdict import (
     Verdict,
     Violated,
 )
+from modelcheck.runner.drivers.python import Options, explore
 
 
 class Node(Ordered, size=3):

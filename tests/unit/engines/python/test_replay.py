@@ -14,8 +14,8 @@ from modelcheck.engines.python.spec_model import spec_model
 from modelcheck.engines.replay import AcceptedTrace, RejectedStep, replay_trace
 from modelcheck.ir.values import Atom, MapValue, Record, Value
 from modelcheck.lang import Ordered, Spec, action, init, invariant, oneof, require
+from modelcheck.results.verdict import Violated
 from modelcheck.runner.drivers.python import Options, explore
-from modelcheck.semantics.results.verdict import Violated
 from modelcheck.semantics.trace import Step, Trace
 from modelcheck.traces.debugger_setup import DebugCall, prepare_step
 

@@ -26,8 +26,7 @@ from modelcheck.lang import (
     require,
     step_invariant,
 )
-from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.semantics.results.verdict import (
+from modelcheck.results.verdict import (
     Inconclusive,
     Limits,
     Method,
@@ -35,6 +34,7 @@ from modelcheck.semantics.results.verdict import (
     Result,
     Violated,
 )
+from modelcheck.runner.drivers.simulation import simulate
 
 
 class Node(Ordered, size=2):

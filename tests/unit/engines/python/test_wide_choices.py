@@ -11,7 +11,7 @@ from modelcheck.crosscheck.instance import LiveModule
 from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.lang import intrinsics
-from modelcheck.runner.cross_check import spec_file
+from modelcheck.runner.cross_check.comparison import spec_file
 from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 

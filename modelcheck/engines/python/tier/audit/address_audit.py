@@ -22,8 +22,8 @@ from modelcheck.engines.python.tier.instances import PythonTierInstances
 from modelcheck.engines.python.tier.memo.bindings import Callee
 from modelcheck.engines.python.tier.state.addresses import sets_ordered_by_address
 from modelcheck.engines.python.tier.state.errors import SetOrderDependence
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.structure import PyObject
 
 Steps: TypeAlias = set[tuple[int, tuple[PyObject, ...], object]]
 """The index of the action, the labels of the arguments and the outcome of each step.

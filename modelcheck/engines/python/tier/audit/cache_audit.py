@@ -54,9 +54,9 @@ from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.watching.library_versions import ORIGINAL, Version
 from modelcheck.engines.python.tier.watching.patch_hints import REPLACE_FUNCTION, with_patch_hint
 from modelcheck.engines.python.tier.watching.shallow_copies import Site, StatisticRead
-from modelcheck.runtime.control import MAX_ITERATIONS
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.control import MAX_ITERATIONS
 
 _Observer: TypeAlias = Callable[[], object]
 """Makes one observation in the installed version.  It may be called again at any later time."""

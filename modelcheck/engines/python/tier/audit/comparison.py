@@ -29,7 +29,7 @@ from collections.abc import Callable
 
 from modelcheck.engines.model import StepError, Transition
 from modelcheck.engines.python.tier.instances import PythonTierInstances
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 
 def _outcome(transition: Transition) -> PyObject:

@@ -29,9 +29,9 @@ from modelcheck.engines.python.tier.state.addresses import (
     held_classes,
     set_paths,
 )
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime.structure import PyObject
 
 _MAX_ATTEMPTS: Final = 50
 """How often a nondeterministic state is expanded again to find a step that varies."""

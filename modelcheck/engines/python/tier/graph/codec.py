@@ -16,7 +16,7 @@ The first of these kinds that fits decides:
 
 So `node([1])` is `None`, and `decompose([1])` then gives the shape of a list and the child 1.
 
-A *shape* (`runtime/structure.py`) is an object's class and the names of its attributes.  To
+A *shape* (`tier_runtime/structure.py`) is an object's class and the names of its attributes.  To
 *intern* a value is to keep one object for all that are equal to it.  To *pin* an object is to give
 it a node that stands for that very object, whose contents are then no part of the state.
 
@@ -46,8 +46,8 @@ from modelcheck.engines.python.tier.state.frames import CapturedLocal
 from modelcheck.engines.python.tier.state.heap import EVERY_ORDER, NO_ORDER, Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import Place
-from modelcheck.runtime import structure
-from modelcheck.runtime.structure import PyObject, Shape, UnsupportedObject, exact_shape
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.structure import PyObject, Shape, UnsupportedObject, exact_shape
 
 _FUNCTION_ATTRIBUTES: Final = ("__name__", "__qualname__", "__module__", "__doc__")
 """What `functools.wraps` assigns outside `__dict__`, and a copy of a closure must keep."""
@@ -80,7 +80,7 @@ class MemberOrder:
     """Breaks ties between the members of a set that have equal contents, alike in each copy.
 
     A member's *position* is its row number in the table from which it was built.  The spec's loops
-    over sets read the same dict, through `by_position` in `runtime/control.py`.
+    over sets read the same dict, through `by_position` in `tier_runtime/control.py`.
     """
 
     def __init__(self, positions: dict[int, tuple[int, PyObject]]) -> None:

@@ -28,7 +28,7 @@ from modelcheck.engines.python.tier.state.heap import EVERY_ORDER, Heap, Node
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.lang.defaults import parts_to_copy
 from modelcheck.lang.order import class_of
-from modelcheck.runtime.structure import PyObject, UnsupportedObject
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject
 
 
 class Constants:

@@ -43,7 +43,7 @@ from modelcheck.engines.python.tier.state.layouts import Layout, Slot
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject, UnsupportedObject
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject
 
 REPLAY_INPUTS_HINT: Final = (
     "keep the object's inputs in a field, and build it from them in each step"

@@ -47,10 +47,10 @@ from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.state.heap import ABSENT, Node
 from modelcheck.ir.values import Value
 from modelcheck.lang.order import Place, class_of
-from modelcheck.runtime import structure
-from modelcheck.runtime.description import MethodDescription, SpecDescription
-from modelcheck.runtime.structure import PyObject, attributes_of
 from modelcheck.source.diagnostic import Diagnostic, SpecError
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.description import MethodDescription, SpecDescription
+from modelcheck.tier_runtime.structure import PyObject, attributes_of
 
 _KEY_DEPTH: Final = 4
 """How many levels of an object its sort key looks at."""

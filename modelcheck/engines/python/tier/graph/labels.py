@@ -32,7 +32,7 @@ from modelcheck.engines.python.tier.graph.tables import Table
 from modelcheck.engines.python.tier.state import errors
 from modelcheck.engines.python.tier.state.heap import NO_ORDER, Heap, Node
 from modelcheck.ir.values import Value
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 
 class _NamedObjects(NamedTuple):

@@ -2,8 +2,8 @@
 
 Their state is not in attributes, and `__reduce__` may lose some of it.  So each class is listed,
 with a function that reads all its contents and one that makes a new object from them.  The
-containers, functions and exceptions that trees may hold too are in `runtime/structure.py`.  The
-objects that need no copy, such as loggers, are in `opaque.py`.
+containers, functions and exceptions that trees may hold too are in `tier_runtime/structure.py`.
+The objects that need no copy, such as loggers, are in `opaque.py`.
 
 For example, `numbering.py` meets `itertools.count(5, 2)`.  `decompose_native` finds `count` in
 `_NATIVES`, and returns the children 5 and 2.  For each later step, `tables.py` calls
@@ -40,7 +40,7 @@ from typing import Final, NamedTuple
 
 from modelcheck.engines.python.tier.graph.opaque import opaque_random_state
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import PyObject, Shape, UnsupportedObject
+from modelcheck.tier_runtime.structure import PyObject, Shape, UnsupportedObject
 
 _LOCK: Final = type(threading.Lock())
 _RLOCK: Final = type(threading.RLock())

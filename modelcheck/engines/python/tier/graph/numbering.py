@@ -38,8 +38,8 @@ from modelcheck.engines.python.tier.graph.tables import (
 )
 from modelcheck.lang import Map
 from modelcheck.lang.order import Place
-from modelcheck.runtime import structure
-from modelcheck.runtime.structure import PyObject, Shape, UnsupportedObject, exact_shape
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.structure import PyObject, Shape, UnsupportedObject, exact_shape
 
 _METHOD: Final = exact_shape(MethodType, (), None)
 _OUTLINE_DEPTH: Final = 4

@@ -25,7 +25,7 @@ from typing import Final
 from zlib import crc32
 
 from modelcheck.lang.order import class_of, is_a, is_standard
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _IMMUTABLE_CLASSES: Final = (
     *(types.CodeType, types.EllipsisType, types.NotImplementedType, types.GenericAlias),

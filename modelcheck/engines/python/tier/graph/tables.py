@@ -13,8 +13,8 @@ Nodes are positive and `~m` is negative, so the sign distinguishes them.  The ch
 are its contents and then its attributes; the contents of a mapping are its keys and then its
 values.
 
-A *shape* (`runtime/structure.py`) has the object's class `cls`, the `names` of its attributes, and
-`base`, the built-in class that holds its contents.  For the classes of `natives.py`, `base` is
+A *shape* (`tier_runtime/structure.py`) has the object's class `cls`, the `names` of its attributes,
+and `base`, the built-in class that holds its contents.  For the classes of `natives.py`, `base` is
 `None`, and `detail` knows how to make the object.
 
 `numbering.py` makes tables.  `GraphBuilder` is its inverse, and runs before every step: in the
@@ -42,8 +42,8 @@ from typing import Final, TypeAlias
 from modelcheck.engines.python.tier.state.heap import Heap
 from modelcheck.lang import Map
 from modelcheck.lang.order import is_a
-from modelcheck.runtime import structure
-from modelcheck.runtime.structure import PyObject, Shape
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.structure import PyObject, Shape
 
 Reference: TypeAlias = int
 _Setter: TypeAlias = Callable[[PyObject, PyObject, PyObject], None]

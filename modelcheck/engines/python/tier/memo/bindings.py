@@ -46,8 +46,8 @@ from modelcheck.engines.python.value_conversion import to_value
 from modelcheck.ir.values import format_value
 from modelcheck.lang import Disabled
 from modelcheck.lang.order import class_of
-from modelcheck.runtime.description import MethodDescription
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import MethodDescription
+from modelcheck.tier_runtime.structure import PyObject
 
 Effect: TypeAlias = tuple[tuple[PyObject, ...], Writes, Edits]
 """The choices of a run, and what it changes."""

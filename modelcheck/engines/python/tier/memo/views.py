@@ -63,8 +63,8 @@ from modelcheck.engines.python.tier.state.attributes import Template
 from modelcheck.engines.python.tier.state.entries import Edit, Operation, Table, memoised
 from modelcheck.engines.python.tier.state.heap import ABSENT, Node
 from modelcheck.engines.python.tier.state.layouts import Slot
-from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.control import StepControl
+from modelcheck.tier_runtime.structure import PyObject
 
 Writes: TypeAlias = tuple[tuple[int, Node], ...]
 """The fields that a run replaces, each with its new node."""

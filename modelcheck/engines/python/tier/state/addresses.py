@@ -29,7 +29,7 @@ from typing import TypeAlias
 from modelcheck.engines.python.tier.state.errors import Unfreezable
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
 
 _Named: TypeAlias = tuple[PyObject, str]
 """An object and its path: an expression for diagnostics, such as `self.jobs[...].owner`."""

@@ -43,7 +43,7 @@ from modelcheck.engines.python.tier.state.suffixes import (
     has_tied_members,
 )
 from modelcheck.ir.values import format_value, written_name
-from modelcheck.runtime.structure import PyObject, compose
+from modelcheck.tier_runtime.structure import PyObject, compose
 
 _Child: TypeAlias = tuple[int, PyObject, Node, int]
 """A field or a child of an object: its index, object, node and order mask."""

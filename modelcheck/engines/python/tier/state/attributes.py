@@ -68,8 +68,8 @@ from modelcheck.engines.python.tier.state.outlines import (
     Outline,
     Outlines,
 )
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import PyObject, Shape
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import PyObject, Shape
 
 _MAX_ANSWERS: Final = 1 << 13
 """The size of each memo table, which bounds memory and affects no result."""

@@ -13,7 +13,7 @@ from typing import Final
 
 from modelcheck.bounds import BoundsChecker
 from modelcheck.engines.python.tier.state.heap import Heap, Node
-from modelcheck.runtime.description import TypeHint
+from modelcheck.tier_runtime.description import TypeHint
 
 _ARITIES: Final[dict[type, int]] = {list: 1, set: 1, frozenset: 1, deque: 1, dict: 2, Counter: 2}
 

@@ -29,7 +29,7 @@ from typing import Final, Generic, TypeAlias, TypeVar
 
 from modelcheck.engines.python.tier.state.heap import ABSENT, Heap, Node
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, is_generated
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, is_generated
 
 _K = TypeVar("_K", bound=Hashable)
 _V = TypeVar("_V")

@@ -22,10 +22,10 @@ from modelcheck.engines.python.tier.state.frames import CapturedLocal
 from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.lang import Component, Spec
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime import structure
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.span import Span
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.structure import PyObject
 
 RECURSION_LIMIT: Final = "Python's recursion limit"
 PATHS_HINT: Final = (

@@ -20,7 +20,7 @@ from types import CodeType
 
 from modelcheck.lang.order import is_a
 from modelcheck.lang.processes import FAULTS, processes_of
-from modelcheck.runtime.structure import PyObject, UnsupportedObject
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject
 
 
 class CapturedLocal(UnsupportedObject):

@@ -4,10 +4,10 @@
 of nodes, and is hashed and compared without running the spec's code.
 
 Freezing works bottom-up.  A leaf, such as a number, is looked up in a table.  Any other object is
-split into a `Shape` and children (`runtime/structure.py`); the children are frozen, and the shape
-with their nodes is looked up.  What the table lacks gets the next number.  A node never changes and
-is never freed, so any function of a node can be memoised.  Freezing is exact: `True`, `1` and `1.0`
-are three nodes.
+split into a `Shape` and children (`tier_runtime/structure.py`); the children are frozen, and the
+shape with their nodes is looked up.  What the table lacks gets the next number.  A node never
+changes and is never freed, so any function of a node can be memoised.  Freezing is exact: `True`,
+`1` and `1.0` are three nodes.
 
 The members of a set are sorted in canonical order.  So are the keys of a dict, unless the spec may
 observe its insertion order.  An *order mask* (see `Observations`) says where it may: bit 0 is for
@@ -50,10 +50,10 @@ from modelcheck.lang import Component, Map, Spec
 from modelcheck.lang.marks import MARK
 from modelcheck.lang.order import Place, class_of, is_a, is_standard, member_index
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime import structure
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import PyObject
-from modelcheck.runtime.unordered_list import UnorderedList
+from modelcheck.tier_runtime import structure
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import PyObject
+from modelcheck.tier_runtime.unordered_list import UnorderedList
 
 Node: TypeAlias = int
 

@@ -24,9 +24,9 @@ from modelcheck.engines.python import state_proxies
 from modelcheck.engines.python.tier.state.errors import Unfreezable
 from modelcheck.engines.python.tier.state.heap import ABSENT, NO_ORDER, Node
 from modelcheck.lang.order import class_of
-from modelcheck.runtime.description import ObjectDescription, SpecDescription, TypeHint
-from modelcheck.runtime.slow_modes import SlowMode
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.description import ObjectDescription, SpecDescription, TypeHint
+from modelcheck.tier_runtime.slow_modes import SlowMode
+from modelcheck.tier_runtime.structure import PyObject
 
 
 @dataclasses.dataclass(eq=False)

@@ -31,8 +31,8 @@ from typing import Final, TypeAlias
 from modelcheck.engines.python.tier.state.entries import memoised
 from modelcheck.engines.python.tier.state.heap import Heap, Node
 from modelcheck.lang import Component, Spec
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import Shape, decompose, is_generated
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import Shape, decompose, is_generated
 
 MAX_DEPTH: Final = 8
 """A value at the end of a path of this length is read in full, which bounds the recursion."""

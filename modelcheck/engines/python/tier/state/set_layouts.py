@@ -29,8 +29,8 @@ from random import Random
 from typing import Final, NamedTuple
 
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.control import StepControl
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
+from modelcheck.tier_runtime.control import StepControl
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, decompose, leaf_key
 
 _ATTEMPTS: Final = 64
 """How many random layouts are tried for a set."""

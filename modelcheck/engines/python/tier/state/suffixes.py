@@ -31,7 +31,7 @@ from modelcheck.engines.python.choice_enumeration import InternedState
 from modelcheck.engines.python.tier.state.entries import Table, memoised
 from modelcheck.engines.python.tier.state.heap import NO_ORDER, Heap, Node
 from modelcheck.engines.python.tier.state.layouts import Slot
-from modelcheck.runtime.structure import Shape
+from modelcheck.tier_runtime.structure import Shape
 
 Path: TypeAlias = tuple[int, ...]
 """A field's index, and then a child's index in each node."""

@@ -18,7 +18,7 @@ from collections.abc import Iterable
 
 from modelcheck.engines.python.tier.state.heap import Heap
 from modelcheck.lang.order import Place
-from modelcheck.runtime.structure import PyObject, UnsupportedObject, leaf_key
+from modelcheck.tier_runtime.structure import PyObject, UnsupportedObject, leaf_key
 
 
 class ObjectNumbering:

@@ -38,7 +38,7 @@ from modelcheck.engines.python.tier.watching.shallow_copies import (
 )
 from modelcheck.lang.defaults import parts_of
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _STATISTIC_TYPES: Final = frozenset({int, float, list, deque, WriteOnly})
 

@@ -27,20 +27,20 @@ from modelcheck.engines.python.tier.state.errors import CopiedMembers, GlobalMut
 from modelcheck.engines.python.tier.watching.globals_snapshot import GlobalsSnapshot
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.order import class_of
-from modelcheck.runtime.caches import CacheEntry
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import (
-    PyObject,
-    is_immutable,
-    leaf_key,
-    survives_interning,
-)
 from modelcheck.semantics.interpreter.environment import (
     LIBRARY_RESETS,
     PRESUMES_VALUES,
     ComparedValue,
 )
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.caches import CacheEntry
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import (
+    PyObject,
+    is_immutable,
+    leaf_key,
+    survives_interning,
+)
 
 
 class _WatchedResult(NamedTuple):
@@ -172,7 +172,7 @@ class GlobalsMonitor:
     def _watch_result(self, entry: CacheEntry) -> None:
         """Watch a cached value until the run ends.  Raises: `Unfreezable` if it may be stale.
 
-        The spec's caches (`runtime/caches.py`) call this whenever they hand out a value.
+        The spec's caches (`tier_runtime/caches.py`) call this whenever they hand out a value.
         """
         if entry.is_ambiguous:
             _refuse(f"the cached `{entry.name}` has different results for equal arguments")

@@ -57,16 +57,16 @@ from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.engines.python.tier.watching.shared_members import SharedMembers
 from modelcheck.lang.defaults import named_globals, parts_of
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.profilers import profiling
-from modelcheck.runtime.structure import (
+from modelcheck.source.diagnostic import SpecError
+from modelcheck.source.span import Span
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.profilers import profiling
+from modelcheck.tier_runtime.structure import (
     PyObject,
     attributes_of,
     is_immutable,
     leaf_key,
 )
-from modelcheck.source.diagnostic import SpecError
-from modelcheck.source.span import Span
 
 _Graph: TypeAlias = Mapping[int, list[Named]]
 """What each watched object refers to, by its `id`."""

@@ -30,7 +30,7 @@ from modelcheck.engines.python.tier.watching.shallow_copies import (
     are_equal,
 )
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _NUMBERS: Final = frozenset({int, float})
 

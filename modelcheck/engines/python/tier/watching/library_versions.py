@@ -42,7 +42,7 @@ from modelcheck.engines.python.tier.watching.library_statistics import Holders, 
 from modelcheck.engines.python.tier.watching.shallow_copies import Mark, ShallowCopies, are_equal
 from modelcheck.ir.graph_search import depth_first
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 Version: TypeAlias = dict[int, PyObject]
 """A copy of each container that has been changed, by its index.  It is never mutated."""

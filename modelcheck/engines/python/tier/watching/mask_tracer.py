@@ -34,7 +34,7 @@ from modelcheck.engines.python.tier.watching.eager_statistics import EagerStatis
 from modelcheck.engines.python.tier.watching.library_statistics import WriteOnly
 from modelcheck.engines.python.tier.watching.module_kinds import ModuleKinds
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _COMPARISONS: Final = frozenset({"__eq__", "__ne__", "__lt__", "__le__", "__gt__", "__ge__"})
 """Those of a number return `NotImplemented` for a mask."""

@@ -22,7 +22,7 @@ import sys
 from typing import Final
 
 from modelcheck.lang.order import STANDARD_PACKAGES, is_standard_namespace
-from modelcheck.runtime.description import OUTPUT_PACKAGES, SpecDescription
+from modelcheck.tier_runtime.description import OUTPUT_PACKAGES, SpecDescription
 
 INERT_PACKAGES: Final = frozenset(
     {"modelcheck", "typing", "typing_extensions", "__future__", "_abc", "dataclasses", "ipaddress"}

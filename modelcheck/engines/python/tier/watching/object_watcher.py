@@ -62,8 +62,8 @@ from modelcheck.lang.defaults import code_words
 from modelcheck.lang.lazy_annotations import is_annotate_function
 from modelcheck.lang.order import class_of, is_a
 from modelcheck.lang.sorts import Sort
-from modelcheck.runtime.description import SpecDescription
-from modelcheck.runtime.structure import (
+from modelcheck.tier_runtime.description import SpecDescription
+from modelcheck.tier_runtime.structure import (
     PyObject,
     UnsupportedObject,
     attributes_of,
@@ -89,7 +89,7 @@ _INERT_CLASSES: Final = (
 _WRAPPERS: Final = (staticmethod, classmethod, property, cached_property, partialmethod)
 _WRAPPED: Final = ("__func__", "fget", "fset", "fdel", "func", "dispatcher", "args", "keywords")
 """The attributes in which `_WRAPPERS` and `singledispatchmethod` keep functions and arguments."""
-_WRAPPING_MODULES: Final = ("functools", "dataclasses", "reprlib", "modelcheck.runtime.caches")
+_WRAPPING_MODULES: Final = ("functools", "dataclasses", "reprlib", "modelcheck.tier_runtime.caches")
 """The wrappers that they make have no state that a spec can see, or it is monitored."""
 _CONTAINERS: Final = (dict, list, set, deque, bytearray)
 
@@ -386,8 +386,8 @@ class ObjectWatcher:
         if is_a(obj, (types.BuiltinMethodType, types.MethodWrapperType)):
             self._caches.may_be_cleared |= obj.__name__ == "cache_clear"
             return [(obj.__self__, name)]
-        # This is a cache that `runtime/caches.py` has not replaced.  If it is the user's, any call
-        # counts as a change.  If it is installed code's, only the values in it are watched.
+        # This is a cache that `tier_runtime/caches.py` has not replaced.  If it is the user's, any
+        # call counts as a change.  If it is installed code's, only the values in it are watched.
         if hasattr(obj, "cache_info"):
             self.has_met_cache = True
             if obj.__module__ in self._modules.user:
@@ -399,7 +399,7 @@ class ObjectWatcher:
                 return [(getattr(obj, "__wrapped__", None), name), *values]
         elif is_a(getattr(obj, "mapping", None), MappingProxyType):  # a view of a dict
             return [(obj.mapping, name)]
-        # Instrumented code makes a subclass, in `runtime/control.py`.
+        # Instrumented code makes a subclass, in `tier_runtime/control.py`.
         elif is_a(obj, count) and class_of(obj).__module__ == "itertools":
             copies.watch_counter(CountProgress(obj), name, "progress")
         elif class_of(obj) is Context and not self._observations.reads_decimal_flags:

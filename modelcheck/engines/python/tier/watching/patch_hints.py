@@ -24,7 +24,7 @@ from typing import Final, NamedTuple
 from modelcheck.engines.python.tier.state.errors import GlobalMutation
 from modelcheck.engines.python.tier.watching.object_watcher import variables
 from modelcheck.engines.python.tier.watching.shallow_copies import Site
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _CELL: Final = "cell_contents"
 _SLOTS: Final[dict[type, tuple[str, ...]]] = {

@@ -36,7 +36,7 @@ from typing import Final, NamedTuple
 
 from modelcheck.engines.python.tier.watching.counter_views import attribute_view
 from modelcheck.lang.order import class_of, is_a
-from modelcheck.runtime.structure import (
+from modelcheck.tier_runtime.structure import (
     PyObject,
     attributes_of,
 )

@@ -31,7 +31,7 @@ from typing import Final
 from modelcheck.engines.python.tier.watching.shallow_copies import ShallowCopies
 from modelcheck.lang.defaults import MUTABLE_COLLECTIONS, is_plain_instance, parts_of
 from modelcheck.lang.order import is_a
-from modelcheck.runtime.structure import PyObject
+from modelcheck.tier_runtime.structure import PyObject
 
 _UNSET: Final = object()
 

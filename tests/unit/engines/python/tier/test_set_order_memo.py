@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from modelcheck.runtime.control import StepControl
+from modelcheck.tier_runtime.control import StepControl
 
 
 @dataclass(eq=False)

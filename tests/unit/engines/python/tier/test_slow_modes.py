@@ -17,12 +17,12 @@ from modelcheck.engines.python.tier import runs, steps, system
 from modelcheck.engines.python.tier.memo.bindings import Callee
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.report.notes import slowdowns_json
+from modelcheck.results.verdict import Limits
 from modelcheck.runner.drivers import python
 from modelcheck.runner.spec_loading import build_program
-from modelcheck.runtime.slow_modes import EAGER_MODES, SlowMode
-from modelcheck.semantics.results.verdict import Limits
 from modelcheck.source.diagnostic import SpecError
 from modelcheck.source.span import NO_SPAN
+from modelcheck.tier_runtime.slow_modes import EAGER_MODES, SlowMode
 
 CELL = "@dataclass;;class Cell:;;     n: int = 0"
 BOX = "class Box(Component):;;     def __init__(self): self.items = [0]"

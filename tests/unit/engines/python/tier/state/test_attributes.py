@@ -19,8 +19,8 @@ from modelcheck.engines.python.tier.state.attributes import AttributeRecorder
 from modelcheck.engines.python.tier.steps import StepRunner
 from modelcheck.engines.python.tier.system import PythonTierRuntime
 from modelcheck.lang.intrinsics import current_run
-from modelcheck.runtime.structure import PyObject
 from modelcheck.source.diagnostic import SpecError
+from modelcheck.tier_runtime.structure import PyObject
 
 BOX = "@dataclass;;class Box:;;     a: int = 0;;     b: int = 0"
 BOXES = "self.f, self.out, self.unread = Box(oneof([0, 1]), oneof(range(20))), None, 0"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from support.python_tier import check, depths, rejection, spec_with, violations
 
-from modelcheck.semantics.results.verdict import Reason
+from modelcheck.results.verdict import Reason
 
 BOX = "@dataclass(frozen=True);;class Box:;;     n: int"
 

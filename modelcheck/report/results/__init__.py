@@ -1,1 +1,0 @@
-"""Result types that the reports are rendered from."""

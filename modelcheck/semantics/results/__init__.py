@@ -1,1 +1,0 @@
-"""Verdicts, proofs, certificates and vacuity results shared by all engines."""
