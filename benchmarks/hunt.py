@@ -32,8 +32,9 @@ from modelcheck.engines.options import EngineOptions, Options, OptLevel
 from modelcheck.engines.random_walk import SimulationOptions, _RandomWalker
 from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner import spec_loading
-from modelcheck.runner.engine_selection import run_simulation, search_and_cross_check
+from modelcheck.runner.engine_selection import run_simulation
 from modelcheck.runner.hunt.driver import Hunt, run_hunt
+from modelcheck.runner.search import search_and_cross_check
 
 ROOT: Final = Path(__file__).parents[1]
 BUGS: Final = (

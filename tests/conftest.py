@@ -30,7 +30,7 @@ from support.documents.json_schema import schema_errors
 from support.fixtures import close_abandoned_coroutines, mc, write  # noqa: F401  # fixtures
 from support.golden import Golden
 
-from modelcheck.commands.check.command import TIER_TRIAL_STEPS
+from modelcheck.commands.check.plan import TIER_TRIAL_STEPS
 from modelcheck.engines.options import OptLevel
 from modelcheck.host import supervisor
 from modelcheck.report import json_diagnostics
@@ -57,7 +57,7 @@ _GC_THRESHOLD: Final = 100_000
 _BUDGET_FACTOR: Final = 2.0
 """Multiplies the default budgets of processor time, since coverage halves the speed."""
 
-_TRIAL_STEPS: Final = "modelcheck.commands.check.command.TIER_TRIAL_STEPS"
+_TRIAL_STEPS: Final = "modelcheck.commands.check.plan.TIER_TRIAL_STEPS"
 _SHOWN_TO_USERS: Final = frozenset({"docs", "errors", "golden", "test_sessions.py"})
 _CROSS_CHECK_BUDGETS: Final = (
     "modelcheck.runner.cross_check.comparison._BASE_WORK",

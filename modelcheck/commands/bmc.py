@@ -66,12 +66,12 @@ from modelcheck.results.verdict import (
     Result,
     Statistics,
 )
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
     limited_loops,
     table_lookups,
 )
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError

@@ -70,7 +70,6 @@ class Options(SearchFlags):
     """Whether safety checks may replace the liveness search."""
     warns_of_stuck: bool = False
     """Whether to look for stuck instances even if `properties` is `None`."""
-    finds_dead_code: bool = False
     limits_advice: bool = False
     """Whether advice has a budget of steps; see `AdviceBudget`."""
     tier_trial_steps: int = 0

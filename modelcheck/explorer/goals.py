@@ -16,7 +16,7 @@ from modelcheck.ir.claims import ClaimKind
 from modelcheck.report.phrases import count_text, steps_text
 from modelcheck.results import verdict as verdicts
 from modelcheck.results.verdict import Result
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import resolve_claim_names
 from modelcheck.semantics.trace import Binding, Trace

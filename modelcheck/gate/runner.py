@@ -52,14 +52,11 @@ from modelcheck.results.verdict import (
     relative_to_constraints,
     withdraw,
 )
-from modelcheck.runner.engine_selection import (
-    native_unavailable_reason,
-    preload_engines,
-    search_and_cross_check,
-)
+from modelcheck.runner.engine_selection import native_unavailable_reason, preload_engines
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.progress_log import ProgressLog
 from modelcheck.runner.request import SpecRequest
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import (
     RejectedSpec,
     resolve_single_target,

@@ -42,7 +42,7 @@ from modelcheck.ir.module import Module
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.manifests.manifest import Expectation
 from modelcheck.results.verdict import Limits, Result, Statistics
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, sharing_fields, with_restarts
 from modelcheck.runner.speculation import with_presumed_copies
 from modelcheck.semantics.saved_references import saves_references

@@ -12,23 +12,15 @@ from modelcheck.engines.native.search.memory import Region
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.host.build_id import build_id
 from modelcheck.host.interrupts import current_latch
-from modelcheck.ir.claims import STUCK, ClaimKind
-from modelcheck.ir.monotonic import monotonic_sorts, sorts_in
 from modelcheck.limits import (
-    RESOURCE_LIMITS,
     STOP_EXCEPTIONS,
     Progress,
     ProgressObserver,
-    stop_reason,
 )
 from modelcheck.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.results.verdict import (
-    Advice,
-    Inconclusive,
-    PropertyResult,
     Reason,
     Result,
-    with_earlier_violations,
 )
 from modelcheck.runner.errors import NoNativeEngine
 from modelcheck.runner.progress_log import announce_one_worker, announce_python_tier
@@ -40,10 +32,8 @@ if TYPE_CHECKING:
 
     from modelcheck.compiler.loaded_spec import LoadedSpec
     from modelcheck.engines.native.abi.bailouts import Unsupported
-    from modelcheck.engines.python.loaded_spec import Program
     from modelcheck.engines.random_walk import SimulationOptions
-    from modelcheck.ir.module import Module, Typed
-    from modelcheck.runner.drivers.searched import Searched
+    from modelcheck.ir.module import Typed
     from modelcheck.runner.spec_loading import PreparedSpec
 
 NEEDS_PYTHON: Final = "the spec is not compiled"
@@ -53,134 +43,6 @@ _MIN_NATIVE_SIMULATION_STEPS: Final = 2000
 
 _LLVM_RESERVE_BYTES: Final = 128 << 20
 """Address space that compiling a spec may need."""
-
-
-def search_and_cross_check(
-    spec: PreparedSpec,
-    options: Options,
-    engine_options: EngineOptions,
-    observer: ProgressObserver | None = None,
-) -> Result:
-    """Run an exhaustive search of `spec` with the selected engine, and cross-check its result.
-
-    If `auto` falls back to Python, the result's `slowdowns` say why. Running out of memory or an
-    interrupt before the search starts gives an empty, inconclusive result.
-    Raises: `ConfigError` (MC303) if the native engine is required but cannot be used; `SpecError`
-    if that is because the spec is outside the compiled subset.
-    """
-    if spec.has_path_states:
-        from modelcheck.runner.drivers.paths import search_paths  # seldom needed
-
-        return search_paths(spec, options, observer)
-    start, budget, searches = time.monotonic(), engine_options.cross_check, list["Searched"]()
-    recording = options if budget == 0 else replace(options, on_searched=searches.append)
-    found: list[Result] = []
-
-    def keep(so_far: Result) -> None:
-        found.append(so_far)
-        if options.on_violation is not None:
-            options.on_violation(so_far)
-
-    recording = replace(recording, on_violation=keep)
-    try:
-        try:
-            search = _search_reduced if engine_options.drops_dead_messages else _search_as_usual
-            result = search(spec, recording, engine_options, observer)
-        except STOP_EXCEPTIONS as error:
-            from modelcheck.runner.drivers.python import empty_result  # slow to load
-
-            result = empty_result(spec.program, options, stop_reason(error))
-        # A search that has started again may not have got as far as its violations.
-        for reason in (result.stopped, result.liveness_cutoff):
-            if reason is not None and reason in RESOURCE_LIMITS:
-                result = with_earlier_violations(result, found, reason)
-        if options.checks_stuck(spec.loaded.module):
-            result = _with_unchecked_stuck(result, options)
-        if budget == 0:
-            return result
-        from modelcheck.runner.cross_check.comparison import cross_check  # not needed before
-
-        limits = options.limits.remaining_after(time.monotonic() - start)
-        searched = next(iter(searches), None)  # later ones are about single claims
-        result = cross_check(spec, result, limits, searched, options.properties, budget, observer)
-        # A hunt beside the search tries one order, and the live instance may have another.
-        if result.stopped is Reason.CROSS_CHECK and spec.loaded.module.has_order_sites:
-            raise UntestedOrder
-        is_green = result.is_search_finished and not result.violations
-        if not (options.finds_dead_code and is_green and searched) or result.dead_messages:
-            return result
-        from modelcheck.runner.dead_code.finder import with_dead_code  # not needed before
-
-        limits = options.limits.remaining_after(time.monotonic() - start)
-        return with_dead_code(spec.loaded, result, searched, limits)
-    finally:
-        for each in searches:
-            each.close()
-
-
-def _search_as_usual(
-    spec: PreparedSpec, options: Options, engine: EngineOptions, observer: ProgressObserver | None
-) -> Result:
-    if _has_monotonic_values(spec.loaded.module):
-        return _search_modulo_shifts(spec, options, engine, observer)
-    return _select_engine_and_search(spec, options, engine, observer)
-
-
-def _search_reduced(
-    spec: PreparedSpec, options: Options, engine: EngineOptions, observer: ProgressObserver | None
-) -> Result:
-    """Search without dead messages; if the spec does not qualify, say so and search as usual."""
-    start, reason = time.monotonic(), native_unavailable_reason()
-    if reason is None:
-        from modelcheck.runner.dead_messages import networks, search  # loads LLVM
-
-        try:
-            return search.search_without_dead_messages(spec.program, options, engine, observer)
-        except networks.Unfit as unfit:
-            reason = str(unfit)
-    note = f"{spec.loaded.module.name} is searched with its dead messages: {reason}"
-    if observer is not None:
-        observer(Progress(0, 0, 0, 0, 0.0, note))
-    limits = options.limits.remaining_after(time.monotonic() - start)
-    result = _search_as_usual(spec, replace(options, limits=limits), engine, observer)
-    return replace(result, note=result.note or note)
-
-
-def _with_unchecked_stuck(result: Result, options: Options) -> Result:
-    """Account for `stuck` after a search that was sharded, or that never started."""
-    if options.properties is None:
-        is_skipped = result.sharding and result.is_search_finished and not result.violations
-        reason = Reason.NOT_SHARDED if options.remains is None else Reason.MEMORY
-        return result.without_advice(Advice.STUCK, reason) if is_skipped else result
-    if any(claim.kind is ClaimKind.STUCK for claim in result.properties):
-        return result
-    stopped = None if result.is_search_finished else result.stopped
-    claim = PropertyResult(STUCK, ClaimKind.STUCK, Inconclusive(stopped or Reason.NOT_SHARDED))
-    return replace(result, properties=(*result.properties, claim))
-
-
-def _has_monotonic_values(module: Module) -> bool:
-    parameters = (parameter.type for claim in module.temporal for parameter in claim.parameters)
-    return bool(monotonic_sorts(module) or sorts_in(*parameters))
-
-
-def _search_modulo_shifts(
-    spec: PreparedSpec,
-    options: Options,
-    engine_options: EngineOptions,
-    observer: ProgressObserver | None,
-) -> Result:
-    """Search one or more transformed programs, in which monotonic values stay small."""
-    from modelcheck.runner.shifted_search import search_modulo_shifts  # slow to load
-
-    def search(program: Program, own: Options, watcher: ProgressObserver | None) -> Result:
-        transformed = replace(spec, transformed=program)
-        return _select_engine_and_search(transformed, own, engine_options, watcher)
-
-    options = replace(options, on_violation=None)  # its traces are of a transformed program
-    return search_modulo_shifts(
-        search, spec.program, options, observer, is_sharded=engine_options.is_sharded
-    )
 
 
 def run_simulation(
@@ -275,7 +137,7 @@ def native_unavailable_reason() -> str | None:
     return None
 
 
-def _select_engine_and_search(
+def select_engine_and_search(
     spec: PreparedSpec,
     options: Options,
     engine_options: EngineOptions,

@@ -71,8 +71,8 @@ from modelcheck.loader.errors.expressions import caught_in_process
 from modelcheck.loader.spec_file import LoadedFile, SpecClass
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.results.verdict import Limits, Reason
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.progress_log import PythonTierStart
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import (
     PreparedSpec,
     Target,

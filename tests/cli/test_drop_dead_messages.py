@@ -15,8 +15,9 @@ from support.documents.json_schema import schema_errors
 
 from modelcheck import check
 from modelcheck.cli.main import run
-from modelcheck.commands.check import command, restart
+from modelcheck.commands.check import restart
 from modelcheck.results.verdict import Reason
+from modelcheck.runner import search as searches
 
 SPEC = """\
 from modelcheck import *
@@ -206,8 +207,8 @@ def test_full_memory_does_not_restart_a_reduced_search(mc, monkeypatch):
         options.on_stored(Stored())
         return replace(result, complete=False, stopped=Reason.MEMORY)
 
-    search = command.search_and_cross_check
-    monkeypatch.setattr(command, "search_and_cross_check", fill_memory)
+    search = searches._search_states  # noqa: SLF001
+    monkeypatch.setattr(searches, "_search_states", fill_memory)
     monkeypatch.delattr(restart, "can_decide_more")
     code, text = mc(f"check poll.py {DROP}")
     assert (code, f"use `--store FOLDER` instead of `{DROP}`" in words(text)) == (20, True)

@@ -13,7 +13,7 @@ from support.sample_specs import FULL_MANIFEST, replace_once, write_room_spec
 
 from modelcheck import check
 from modelcheck.cli.main import run
-from modelcheck.commands.check.command import select_resources
+from modelcheck.commands.check.plan import select_resources
 from modelcheck.engines.options import Engine, EngineOptions
 from modelcheck.host.supervisor import Child
 from modelcheck.limits import Progress

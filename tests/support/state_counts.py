@@ -18,8 +18,8 @@ from modelcheck.manifests.manifest import Expectation, TimeClass
 from modelcheck.manifests.parser import read_manifest
 from modelcheck.results.outcome import Outcome
 from modelcheck.results.verdict import Holds, Violated
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.request import CheckRequest
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from support.fuzzing import IS_FUZZING
 from support.spec_library import SPECS, load_cached_file, lower_cached_spec, main_spec_name

@@ -13,7 +13,7 @@ from modelcheck.engines.sequential_bfs import SequentialBFS
 from modelcheck.runner.accelerator import tier_trial
 
 CASES = Path(__file__).parent / "speed"
-TRIAL_STEPS = "modelcheck.commands.check.command.TIER_TRIAL_STEPS"
+TRIAL_STEPS = "modelcheck.commands.check.plan.TIER_TRIAL_STEPS"
 
 
 @pytest.fixture

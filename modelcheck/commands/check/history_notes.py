@@ -38,8 +38,8 @@ from modelcheck.results.verdict import (
 )
 from modelcheck.runner import history_covers, spec_loading
 from modelcheck.runner.cross_check.comparison import spec_file, to_move
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.history_covers import RECOVERY, RESTART, HistoryField
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
 if TYPE_CHECKING:

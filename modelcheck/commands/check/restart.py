@@ -2,7 +2,7 @@
 
 The native engine keeps whole states, and can build a state graph. The sharded engine fits more
 states into the same memory, but is slower and has no graph. So when the first search runs out of
-memory, `commands/check/command.py` releases its states, asks `can_decide_more`, and calls
+memory, `commands/check/steps.py` releases its states, asks `can_decide_more`, and calls
 `restart_compressed`, which starts from the initial states again.
 
 The user did not ask for the second search, so it must never leave them with less than the first
@@ -38,7 +38,8 @@ from modelcheck.report.profile import add_profile
 from modelcheck.report.terminal import LabeledRows, RenderOptions
 from modelcheck.results import verdict as verdicts
 from modelcheck.results.verdict import Inconclusive, Reason, Restart, Result
-from modelcheck.runner.engine_selection import NEEDS_PYTHON, search_and_cross_check
+from modelcheck.runner.engine_selection import NEEDS_PYTHON
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder
 from modelcheck.source.diagnostic import SpecError

@@ -32,11 +32,12 @@ from modelcheck.results.classification import (
 )
 from modelcheck.results.sweep import Point
 from modelcheck.runner import spec_loading, spec_runner
-from modelcheck.runner.engine_selection import preload_engines, search_and_cross_check
+from modelcheck.runner.engine_selection import preload_engines
 from modelcheck.runner.exit_status import worst_exit_code
 from modelcheck.runner.history_covers import find_histories, with_promises
 from modelcheck.runner.isolation import stream_isolated
 from modelcheck.runner.request import CheckRequest, NoteCallback, ignore_note
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import RejectedSpec
 from modelcheck.runner.spec_runner import SpecContext
 from modelcheck.source.diagnostic import ConfigError, Diagnostic, SpecError

@@ -66,8 +66,8 @@ from modelcheck.loader.spec_file import LoadedFile, load_spec_file
 from modelcheck.results import verdict as verdicts
 from modelcheck.results.verdict import Result
 from modelcheck.runner.accelerator.interpreted import HandOver
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.exit_status import BaselineError, spec_status
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, with_presumed_orders
 from modelcheck.runner.speculation import Speculation
 from modelcheck.semantics.interpreter.environment import Misspeculation, UntestedOrder

@@ -111,7 +111,7 @@ from modelcheck.results.proof import (
     InferredLemma,
 )
 from modelcheck.results.verdict import Reason
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.source.diagnostic import ConfigError

@@ -29,9 +29,9 @@ from modelcheck.report.text.replay import refusal_lines
 from modelcheck.results.verdict import NO_LIMITS, Limits, Reason, Result, Violated
 from modelcheck.runner import errors, spec_loading
 from modelcheck.runner.dropping_option import validate_dropping, with_dropping_of_model
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.histories import explain_trace
 from modelcheck.runner.request import with_hunt_time
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.runner.spec_runner import resolve_claim_names
 from modelcheck.semantics.shifts import cycle_shift, shift_state

@@ -15,7 +15,7 @@ any shard.  Recovery from a lost node is the same code as resuming.
     visited/       sets of states as sorted, compressed runs; knows nothing of specs
     store/         the store folder: identity, lock and atomic commit
 
-`commands/check/command.py` and `gate/runner.py` choose the folder of each search.  This package is
+`commands/check/plan.py` and `gate/runner.py` choose the folder of each search.  This package is
 imported only when it is needed.
 
 The search is slower than the one in memory, even when everything fits.  States have no ids, so the

@@ -1,9 +1,9 @@
 """Find the statements that a finished search never ran, from the flags of the line probes.
 
-A claim may hold only because the interesting code is unreachable. So `engine_selection.py` calls
-`with_dead_code`, and the report lists such code under "never ran". Each statement sets a flag when
-CPython runs it (`loader/syntax/line_probes.py`). After a native search, CPython first has to expand
-the *witnesses*: the states in which compiled code first took each branch.
+A claim may hold only because the interesting code is unreachable. So `commands/check/steps.py`
+calls `with_dead_code`, and the report lists such code under "never ran". Each statement sets a flag
+when CPython runs it (`loader/syntax/line_probes.py`). After a native search, CPython first has to
+expand the *witnesses*: the states in which compiled code first took each branch.
 
 Most unset flags are of no interest, such as those of an unused library function. So a `_Walk` goes
 from the actions along a `CallGraph`, in which a name refers to every definition of that name. In

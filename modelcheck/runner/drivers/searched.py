@@ -2,9 +2,9 @@
 
 A `Result` has only verdicts, traces and counts, but some later stages need the states themselves.
 Each driver in this folder stores them differently, so it wraps its store in the records below, and
-passes them to two callbacks of `Options`:
+passes them to two callbacks of `Options`.  `runner/search.py` collects them in a `Search`:
 
-- `on_searched` gets a `Searched`, for `runner/cross_check/comparison.py` and `runner/dead_code/`.
+- `on_searched` gets a `Searched`, for `runner/cross_check/` and `runner/dead_code/`.
 - `on_stored` gets a `StoredSearch`, for the profile and the restart in `commands/check/`.
 
 A state has three forms. It is *interned* in the Python engine (a tuple of value ids), *packed* in

@@ -25,27 +25,28 @@ LAUNCHER = """\
 import os, signal, sys, time
 from pathlib import Path
 from modelcheck.cli.main import main
-from modelcheck.commands.check import command
+from modelcheck.commands.check import command, steps
 from modelcheck.limits import Progress
 from modelcheck.runner import side_by_side
 
 side_by_side.default_workers = lambda: 4
 side_by_side.available_bytes = lambda: 1 << 40
 side_by_side._THREAD_POLLS = 10_000
-search = command._search
+search = steps.watched_search
 
 def wait_for(name):
     while "1" not in sys.argv and name not in Path("../log").read_text():
         time.sleep(0.01)
 
-def logged(request, context, spec, options):
+def logged(plan):
+    request, context, spec = plan.request, plan.context, plan.spec
     name, report = context.spec.name, context.on_progress
     with open("../log", "a") as log:
         print(name, os.getpid(), file=log)
     HOOK
-    return search(request, context, spec, options)
+    return search(command.replace(plan, context=context))
 
-command._search = logged
+steps.watched_search = logged
 main()
 """
 TANK = """\

@@ -117,7 +117,7 @@ def test_a_gate_without_a_result_fails_in_every_format(form: str) -> None:
 @pytest.mark.parametrize(
     ("call", "inside"),
     [
-        ("check room.py", "modelcheck.commands.check.command.search_and_cross_check"),
+        ("check room.py", "modelcheck.commands.check.watched_search.search"),
         ("simulate room.py", "modelcheck.commands.simulate.run_simulation"),
         ("bmc room.py", "modelcheck.commands.bmc.run_bmc"),
         ("prove room.py", "modelcheck.commands.prove.command.for_each_spec"),

@@ -13,8 +13,8 @@ from modelcheck.cli.main import run
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.results.verdict import LassoLoop, Limits, Result, Violated
 from modelcheck.runner.drivers import native
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.hunt.driver import run_hunt
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.exit_codes import ExitCode

@@ -14,7 +14,7 @@ from modelcheck.compiler.tiers import require_compiled
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.ir.types import ListType
 from modelcheck.results.verdict import Result
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.source.diagnostic import SpecError
 from tests.fuzz.ordered_loops import HEADER, generate

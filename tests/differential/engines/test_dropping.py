@@ -12,7 +12,7 @@ import pytest
 from modelcheck.compiler.options import DEFAULT_OPTIONS
 from modelcheck.engines.options import EngineOptions, Options
 from modelcheck.runner import spec_loading
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 
 PROTOCOLS = 50
 STAGES, KINDS = 4, 3

@@ -26,7 +26,7 @@ from modelcheck.results.verdict import Limits, Violated
 from modelcheck.runner.drivers.native import explore
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.python import explore as explore_in_python
-from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
+from modelcheck.runner.search import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 pytestmark = pytest.mark.thorough_except("test_any_number_of_claims_can_be_compiled[63-states]")

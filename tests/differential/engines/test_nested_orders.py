@@ -15,8 +15,8 @@ from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.ir.digest import module_digest
 from modelcheck.loader.errors.checks import OrderDependentList
 from modelcheck.results.verdict import Limits
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.hunt.driver import run_hunt
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, load_target, prepare_spec
 from modelcheck.runner.speculation import FIRST_INTEGERS
 from modelcheck.source.diagnostic import SpecError

@@ -28,7 +28,7 @@ from modelcheck.limits import Deadline, Progress, TimeLimitExceeded
 from modelcheck.results.slowdown import Effect
 from modelcheck.results.verdict import Holds, Inconclusive, Limits, Reason, Violated
 from modelcheck.runner.drivers.native import explore
-from modelcheck.runner.engine_selection import search_and_cross_check as explore_with_engine
+from modelcheck.runner.search import search_and_cross_check as explore_with_engine
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 pytestmark = pytest.mark.thorough_except(

@@ -12,7 +12,7 @@ from modelcheck.engines.options import EngineOptions
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.results.verdict import Inconclusive, Limits, Reason, Result, Violated
 from modelcheck.runner.drivers.python import Options
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, Target, applicable_parameters, prepare_spec
 
 pytestmark = pytest.mark.thorough_except("perfect_links::WeaklyFairLink")

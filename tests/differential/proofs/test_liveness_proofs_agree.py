@@ -22,7 +22,7 @@ from modelcheck.proofs.every_size.liveness.enabledness import ActionEncoder
 from modelcheck.proofs.prove.parameterized_proofs import ParameterizedProver
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
 from modelcheck.results.verdict import Holds, Violated
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 QUICK_SPECS: Final = 5

@@ -28,7 +28,7 @@ from modelcheck.results.verdict import (
     Violated,
 )
 from modelcheck.runner.drivers.native import explore
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 SPECS: Final = Path(__file__).parents[1] / "specs" / "liveness" / "acyclic.py"

@@ -31,7 +31,7 @@ from modelcheck.results.verdict import (
     Violated,
 )
 from modelcheck.runner.drivers import python
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.shifted_search import search_modulo_shifts
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 

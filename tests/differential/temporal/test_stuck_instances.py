@@ -10,7 +10,7 @@ import pytest
 
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.results.verdict import Holds
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 pytestmark = pytest.mark.thorough_except(

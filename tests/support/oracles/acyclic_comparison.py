@@ -30,7 +30,7 @@ from modelcheck.results.verdict import (
     Violated,
 )
 from modelcheck.runner.drivers import native, native_search
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 
 _CLAIMS: Final = 6

@@ -18,7 +18,7 @@ from modelcheck.engines.python.choice_enumeration import InternedState, use_cont
 from modelcheck.engines.python.transition_system import TransitionSystem
 from modelcheck.host.cache import Cache
 from modelcheck.results.verdict import Holds, Result, Violated
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 
 _CLAIMS: Final = 3

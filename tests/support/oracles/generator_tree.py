@@ -38,7 +38,7 @@ from modelcheck.loader.syntax.exception_handlers import protect_guards
 from modelcheck.loader.syntax.parsed_module import with_processes_expanded
 from modelcheck.results.verdict import Limits
 from modelcheck.runner.cross_check.engine_views import to_plain
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.span import SourceFile
 

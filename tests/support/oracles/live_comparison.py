@@ -21,7 +21,7 @@ from modelcheck.engines.options import ALL_TRANSITIONS, Engine, EngineOptions, O
 from modelcheck.gate.job import Job
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.results.verdict import Limits, Result
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 from modelcheck.source.diagnostic import SpecError
 from support.graph_specs import render_graph_spec

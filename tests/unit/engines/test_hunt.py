@@ -11,8 +11,8 @@ from modelcheck.engines.hunt.jobs import WALKS, Strategy
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.limits import Deadline
 from modelcheck.results.verdict import Limits, Reason
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.hunt.driver import Hunt, run_hunt
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 SPECS = """

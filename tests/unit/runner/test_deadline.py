@@ -18,6 +18,7 @@ from modelcheck.limits import Progress
 from modelcheck.results.verdict import Limits, Reason
 from modelcheck.runner import engine_selection
 from modelcheck.runner.drivers.python import empty_result
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 if TYPE_CHECKING:
@@ -60,7 +61,7 @@ def test_loading_llvm_counts_against_the_limit(
     monkeypatch.setattr(engine_selection, "time", SimpleNamespace(monotonic=lambda: now[-1]))
     monkeypatch.setattr(engine_selection, "native_unavailable_reason", lambda: now.append(3.0))
     monkeypatch.setattr("modelcheck.runner.drivers.native.explore", explore)
-    engine_selection.search_and_cross_check(spec, Options(Limits(seconds=10)), EngineOptions())
+    search_and_cross_check(spec, Options(Limits(seconds=10)), EngineOptions())
     assert limits == [7]
 
 

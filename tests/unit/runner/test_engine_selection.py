@@ -16,11 +16,8 @@ from modelcheck.results.slowdown import Cause, Effect, Slowdown
 from modelcheck.results.verdict import Inconclusive, Reason
 from modelcheck.runner import engine_selection
 from modelcheck.runner.drivers.python import Options
-from modelcheck.runner.engine_selection import (
-    llvm_text,
-    native_unavailable_reason,
-    search_and_cross_check,
-)
+from modelcheck.runner.engine_selection import llvm_text, native_unavailable_reason
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 from modelcheck.source.diagnostic import ConfigError
 

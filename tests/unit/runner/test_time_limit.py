@@ -16,7 +16,7 @@ from modelcheck.engines.random_walk import SimulationOptions
 from modelcheck.results.verdict import Inconclusive, Limits, Reason, Result
 from modelcheck.runner.drivers.python import Options
 from modelcheck.runner.drivers.simulation import simulate
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, prepare_single_spec
 
 HEAD = """

@@ -1,6 +1,6 @@
 """Draw a seeded sample of a search's states, and build the profile from it.
 
-The profile says why a state space is large. `commands/check/command.py` asks for the full one with
+The profile says why a state space is large. `commands/check/steps.py` asks for the full one with
 `--profile`, and for a short one when a limit or Ctrl-C has left no verdict after 100 states or
 more. The sizes of the levels are exact. The rest comes from a sample, in three stages: the values
 of fields (`parts.py`), the actions that first reached the states, and advice (`advice.py`). Of two

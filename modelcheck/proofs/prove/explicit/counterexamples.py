@@ -40,11 +40,11 @@ from modelcheck.proofs.every_size.parameters.model_sizes import ModelSizes, Para
 from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
 from modelcheck.results.vacuity import VacuousPass
 from modelcheck.results.verdict import PropertyResult, Reason, Violated
-from modelcheck.runner.engine_selection import search_and_cross_check
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
     table_lookups,
 )
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
 from modelcheck.runner.speculation import refusing_omitted_handlers
 from modelcheck.semantics.interpreter.environment import (

@@ -17,7 +17,7 @@ from modelcheck.proofs.one_size.induction.k_induction import (
 )
 from modelcheck.proofs.prove.explicit import counterexamples
 from modelcheck.results.verdict import Limits, Reason, Result
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec
 
 _MAX_K: Final = 3

@@ -12,7 +12,7 @@ from modelcheck.crosscheck.values import Reader
 from modelcheck.engines.options import Engine, EngineOptions, Options
 from modelcheck.lang import intrinsics
 from modelcheck.runner.cross_check.comparison import spec_file
-from modelcheck.runner.engine_selection import search_and_cross_check
+from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import prepare_single_spec
 
 SPEC = """\
