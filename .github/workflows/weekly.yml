@@ -14,7 +14,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, gate, seeds, pyright, fuzzing, lowest]
+        part:
+          [core, share-0, share-1, share-2, share-3, share-4, share-5, share-6, gate, seeds, install,
+           lowest, fuzz-tests-engines, fuzz-tests-proofs, fuzz-tests-temporal, fuzz-tests-others,
+           fuzz-actions, fuzz-specs]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
+from support.selection import CORE, SHARE_COUNT
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs bash")
 
@@ -148,21 +151,51 @@ def test_a_wrong_argument_prints_the_usage(run_script, words):
     assert (code, output.split()[:2]) == (2, ["usage:", words[0]])
 
 
-def test_a_release_runs_everything(run_script, stub, write, tmp_path):
-    write("tests/test_generated.py", "from hypothesis import given\n")
+@pytest.fixture
+def release(run_script, stub, write, tmp_path):
+    for folder in ("unit", *(f"differential/{x}" for x in ("engines", "proofs", "temporal"))):
+        write(f"tests/{folder}/test_generated.py", "from hypothesis import given\n")
     write("tests/test_written.py", "import json\n")
-    write(manifest := "specs/perfect_failure_detector.toml", (ROOT / manifest).read_text("utf-8"))
+    for path in ("perfect_failure_detector.toml", "isis.py", "bv_broadcast.py"):
+        write(f"specs/{path}", (ROOT / "specs" / path).read_text("utf-8"))
     for tool in ("pytest", "mc"):
         stub(f"build/lowest/bin/{tool}", "echo with the lowest versions")
-    code, output = run_script("tests/release")
+    mkdir, mc = shutil.which("mkdir"), tmp_path / ".venv/bin/mc"
+    stub(".venv/bin/uv", f'[ "$1" != venv ] || {{ {mkdir} -p "$5/bin"; cp {mc} "$5/bin"; }}')
+    return partial(run_script, "tests/release")
+
+
+def test_a_release_runs_everything(release, tmp_path):
+    code, output = release()
     assert code == 0, output
-    assert "--share" not in output
-    for ran in ("-m thorough tests", "mc gate specs --all --fresh", "pyright", "profile=search"):
-        assert any(ran in line for line in output.splitlines() if line.startswith("ran "))
-    assert "compare_with_release.py" in output
-    assert "vary_proofs.py" in output
-    assert output.count("with the lowest versions") == 2
-    assert "test_generated.py" in output
+    runs = [line for line in output.splitlines() if line.startswith("ran ")]
+    shares = [f"--share={share} " for share in (CORE, *range(SHARE_COUNT))]
+    campaigns = ["compare_with_release.py", "vary_proofs.py", "fuzz_actions.py"]
+    for ran in (*shares, *campaigns, "mc gate specs --all --fresh", "pyright", "profile=search"):
+        assert any(ran in line for line in runs), ran
+    assert output.count("with the lowest versions") == 3
+    assert output.count("ran mc prove bv_broadcast.py") == 4
+    fuzzed = [word for line in runs for word in line.split() if word.endswith("test_generated.py")]
+    assert len(fuzzed) == len(set(fuzzed)) == 4
     assert "test_written.py" not in output
     proved = 'proved = ["detected_within_two_rounds", "evaluation"]'
-    assert proved in (tmp_path / "build/lowest" / manifest).read_text("utf-8")
+    assert proved in (tmp_path / "build/lowest" / "specs/perfect_failure_detector.toml").read_text(
+        "utf-8"
+    )
+
+
+@pytest.mark.parametrize("seeds", ["0,1", "2"])
+def test_a_part_fails_if_either_of_its_campaigns_does(release, stub, seeds):
+    stub(".venv/bin/python", f'[ "$3" != {seeds} ]')
+    code, output = release("seeds", "gate")
+    assert code == 1
+    assert re.findall(r"==== (\S+ \w+)", output) == ["seeds FAILED", "gate passed"]
+
+
+def test_the_weekly_workflow_and_the_manual_have_the_parts_of_a_release(release):
+    parts = release("--list")[1].split()
+    workflow = (ROOT / ".github/workflows/weekly.yml").read_text("utf-8")
+    listed = re.findall(r"[\w-]+", workflow.partition("part:")[2].partition("]")[0])
+    assert listed == [part for part in parts if part != "releases"]  # It needs the whole history.
+    manual = (ROOT / "tests/README.md").read_text("utf-8")
+    assert [x for x in parts if f"`{x}`" not in manual and not x.startswith("share-")] == []
