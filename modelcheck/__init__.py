@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-__version__ = "0.6.1"
+__version__ = "0.7.0"
 
 API_MODULES = {
     "check": "check",

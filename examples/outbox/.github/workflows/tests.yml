@@ -8,7 +8,7 @@ jobs:
   tests:
     runs-on: ubuntu-latest
     env:
-      MODELCHECK: ./modelcheck-0.6.1-py3-none-any.whl # a wheel, a folder or a `git+` URL
+      MODELCHECK: ./modelcheck-0.7.0-py3-none-any.whl # a wheel, a folder or a `git+` URL
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v7

@@ -391,7 +391,7 @@ def encode_index(content: Mapping[str, Any]) -> bytes:
 
     ```text
     {"format": "modelcheck-store", "version": 1, "sha256": "...", "content":
-    {"release":"0.6.1","identity":{...},"numbering":{...},"checkpoint":{...}}
+    {"release":"0.7.0","identity":{...},"numbering":{...},"checkpoint":{...}}
     }
     ```
 
