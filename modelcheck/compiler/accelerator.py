@@ -21,28 +21,8 @@ trace on the tier (`runner/accelerator/tier_replay.py`).
 
 A *step* is an action or `@init`.  The spec's `description` is the tier's analysis of its source.
 
-There is no accelerator for a spec with any of these, and its note lists that construct first:
-
-- An observed order of a `Counter`, a `Map`, a dict that serves as a record, or a `defaultdict` that
-  one statement reads at two keys.
-- A constant that is computed on import from the order of a set or a `Map`, or a `defaultdict` whose
-  factory converts a collection, as `lambda: list(KEYS)` does.
-- A component without a default, or with an argument that iterates or calls a function other than
-  `len`, `range`, `set`, `frozenset` and `partial`.
-- A search that may raise (MC409) in `@init`.
-- A `oneof` in an order-dependent loop over a set.  Making the choice first avoids that.
-- A temporal formula, a `@fair` method or a parameter's domain that may depend on the order of a
-  set.
-- A process that holds an object of the state across a `yield`.
-- A refinement, or a use of `vars` or `__dict__`.
-
-Two orders cannot be tried of a set whose members contain a `tuple[T, ...]`, nor before a `oneof`.
-If such a set has too many orders, the tier searches.
-
-An accelerator that merges states is not used where it matters whether a step changes the state:
-with a temporal claim, a constraint on steps, a timeout, `possible` or processes that may be stuck.
-The same goes for `happened`, beside a `Counter` or where nothing is presumed about `is`
-(`runner/speculation.py`).
+`docs/errors/MC186.md` lists the constructs that leave a spec without an accelerator.  Keep that
+list current.
 
 Tests: in `tests/differential/engines/test_accelerator.py`,
 `test_a_generated_spec_has_the_result_of_the_tier` checks the invariant.
@@ -231,6 +211,9 @@ def merge_observers(module: Module, merge: _StateMerge) -> Iterator[Diagnostic]:
     A step between merged states becomes a stutter, and a step to one of them matches `happened`
     for an action that leads to the other.  The test is
     `test_states_are_not_merged_if_it_matters_whether_a_step_stutters`.
+
+    `happened` is no obstacle if the only cause is `is`, and the tier may presume that it meets no
+    record (`runner/speculation.py`).
     """
     lines = (line for claim in module.claims for line in claim.function.body)
     nodes = [*walk_with_callees(*lines)]

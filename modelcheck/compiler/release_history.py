@@ -16,30 +16,9 @@ Python tier.  Each item below is followed by what needs it, and by a test under 
 `CompileOptions.presumes_any_order`, which the gate turns off in some searches
     Manifests and summary pages up to 0.6.0 of specs that now have order sites.
     `golden/test_released_orders.py`
-`Imitation.UNCHECKED_BOUNDS`
-    Stores and certificates of specs with a bound such as `MultipleOf`, which went unchecked.
-    `test_an_earlier_certificate_stands_if_the_bounds_hold`
-`Imitation.DROPPED_GUARD_MEMBERS`
-    Stores and certificates of specs that take an argument from a guard's collection.
-    `golden/test_released_guards.py`
-`Imitation.DECLARED_SIZES`
-    Certificates of 0.3.0 for every size.
-    `golden/test_released_sizes.py`
-`Imitation.REFINED_ORDERS`
-    Stores and certificates of 0.5.0 of specs whose helper chooses for each fixed key of a dict.
-    `golden/test_released_tiers.py`
-`Imitation.OLD_NORMAL_FORM`
-    Certificates up to 0.6.0 of specs that bind a name twice, or that choose under a condition.
-    `golden/test_released_normal_forms.py`
-`Imitation.UNINFERRED_ARGUMENTS`
-    Stores up to 0.6.1 of searches that did not run the code that needs `is_quiet` or `open_group`.
-    `golden/test_released_histories.py`
-`Imitation.UNREAD_PACKAGES`
-    Manifests up to 0.4.0 of specs on the Python tier that import an installed package.
-    `test_the_gate_accepts_counts_from_before_installed_packages_were_analysed`
-`Imitation.UNREAD_LATE_IMPORTS`
-    Manifests up to 0.5.0 of specs on the Python tier that import a module inside a function.
-    `test_the_gate_accepts_counts_from_before_late_modules_were_analysed`
+`Imitation`
+    Files that depend on how an earlier release compiled or analysed a spec.
+    Each member names its test.
 `_with_cancellation_from_comments`
     Stores and certificates up to 0.4.0 of specs in which only a comment mentions cancellation.
     `test_a_released_digest_that_a_comment_changed_is_still_recognised`
@@ -51,8 +30,8 @@ When you make a construct compile, call `context.releases.note_newly_compiled` w
 
 When you change the IR of a spec that compiles already, add a member to `Imitation`, keep the old
 lowering under `if Imitation.X in context.options.imitations`, and add each combination that a
-release has had to `_STORED_IMITATIONS`.  Then list it above.  The specs that a spec refines get its
-imitations too, so one must change only the code that the release lowered differently.
+release has had to `_STORED_IMITATIONS`.  The specs that a spec refines get its imitations too, so
+one must change only the code that the release lowered differently.
 
 If the old IR has the same states, add the member to `EQUIVALENT_IMITATIONS` too, so that its stores
 resume.  Test it with a store or certificate that the release has written, as
@@ -84,26 +63,60 @@ from modelcheck.source.span import Span
 class Imitation(Flag):
     """A behaviour of an earlier release, with which to recognise the files that it has written.
 
-    Most are unsound, so a spec that is compiled with one must never decide a verdict.
+    Most are unsound, so a spec that is compiled with one must never decide a verdict.  Each
+    member says which files need it, and names its test.
     """
 
     NONE = 0
     UNCHECKED_BOUNDS = auto()
-    """Lower only the bounds that types express."""
+    """Lower only the bounds that types express.
+
+    For stores and certificates of specs with a bound such as `MultipleOf`, which went unchecked.
+    Test: `test_an_earlier_certificate_stands_if_the_bounds_hold`.
+    """
     DROPPED_GUARD_MEMBERS = auto()
-    """Leave out the members of a guard's collection that do not have the parameter's type."""
+    """Leave out the members of a guard's collection that do not have the parameter's type.
+
+    For stores and certificates of specs that take an argument from a guard's collection.
+    Test: `tests/golden/test_released_guards.py`.
+    """
     DECLARED_SIZES = auto()
-    """Keep some declared sizes in a proof for every size."""
+    """Keep some declared sizes in a proof for every size.
+
+    For certificates of 0.3.0 for every size.
+    Test: `tests/golden/test_released_sizes.py`.
+    """
     REFINED_ORDERS = auto()
-    """Give a dict with fixed keys its order in any spec that iterates over a choice."""
+    """Give a dict with fixed keys its order in any spec that iterates over a choice.
+
+    For stores and certificates of 0.5.0 of specs whose helper chooses for each fixed key of a dict.
+    Test: `tests/golden/test_released_tiers.py`.
+    """
     UNREAD_PACKAGES = auto()
-    """On the Python tier, assume the worst of installed packages instead of reading them."""
+    """On the Python tier, assume the worst of installed packages instead of reading them.
+
+    For manifests up to 0.4.0 of specs on the Python tier that import an installed package.
+    Test: `test_the_gate_accepts_counts_from_before_installed_packages_were_analysed`.
+    """
     UNREAD_LATE_IMPORTS = auto()
-    """On the Python tier, overlook the modules that only functions import."""
+    """On the Python tier, overlook the modules that only functions import.
+
+    For manifests up to 0.5.0 of specs on the Python tier that import a module inside a function.
+    Test: `test_the_gate_accepts_counts_from_before_late_modules_were_analysed`.
+    """
     OLD_NORMAL_FORM = auto()
-    """Normalise with reused names and folded selects: see `passes/normalisation/outdated_form`."""
+    """Normalise with reused names and folded selects: see `passes/normalisation/outdated_form`.
+
+    For certificates up to 0.6.0 of specs that bind a name twice, or that choose under a condition.
+    Test: `tests/golden/test_released_normal_forms.py`.
+    """
     UNINFERRED_ARGUMENTS = auto()
-    """Give a history only the arguments that are written."""
+    """Give a history only the arguments that are written.
+
+    For stores up to 0.6.1 of searches that did not run the code that needs `is_quiet` or
+    `open_group`.
+    Test: `tests/golden/test_released_histories.py`.
+    """
 
 
 _STORED_IMITATIONS: Final = (

@@ -1,7 +1,7 @@
 """`mc conform`: check logs against a spec.
 
-A log becomes chains of partial steps (`logs/events.py`), and a search looks for a trace that
-matches them.  `commands/conform.py` calls these in turn:
+A log becomes chains of partial steps (`modelcheck/logs/events.py`), and a search looks for a trace
+that matches them.  `commands/conform.py` calls these in turn:
 
     reading/        read log files, and order their entries
     log_loader      read the logs, load the spec at their sizes (`growth`), and map the entries

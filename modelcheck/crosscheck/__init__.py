@@ -1,5 +1,8 @@
 """Differential testing of a search against one live instance of the spec's class.
 
+This is the independent side.  `runner/cross_check/` applies it to the result of a search, and
+`proofs/prove/cross_check/` to the formulas of a proof.
+
 The engines rebuild objects from stored states, so they all lose what storing loses.  This package
 stores nothing: it executes the spec's file again, creates an instance and calls its methods in
 sequence.  It imports only `modelcheck.lang`.  Read it in this order:

@@ -1,4 +1,4 @@
-"""`mc gate`: a regression check of every model in a folder against its manifest.
+"""`mc gate`: run every model in a folder, and compare it with its manifest (see `manifests/`).
 
 `mc gate specs` checks every model as `mc check --keep-going` does. If the manifest has
 `distinctStates`, or a summary page shows that count, it also searches without symmetry reduction.

@@ -9,6 +9,8 @@
     self.history.broadcast(p, m)
     self.history.deliver(p, m)
 
+A spec imports these.  `conformance/classify/` decides the same guarantees on a log, without a spec.
+
 The definitions follow C. Cachin, R. Guerraoui and L. Rodrigues, "Introduction to Reliable and
 Secure Distributed Programming", Springer 2011.
 """

@@ -1,6 +1,9 @@
 """The entries and events of logs, and the language of the files that map them to actions.
 
 A mapping file imports `Log`, `Step`, `step`, `sees` and `ANY` from here.
+
+This public package reads no files.  `conformance/reading/` parses them to entries, and
+`conformance/mapping/` applies a mapping.
 """
 
 from __future__ import annotations

@@ -23,33 +23,11 @@ For `mc check`, it also presumes that `is` meets no tuple or frozen record, and 
 And it presumes that each field is a tree; otherwise the next attempt stores object graphs.
 
 The presumption about `is` is that each right operand is a mutable object or a singleton, such as an
-enum member.  `mc check` may therefore count fewer states and steps than a manifest has, since the
-gate never presumes this.  With `happened`, even their verdicts can differ.  Nor does `mc check`
-presume it if the spec has:
+enum member.  `Speculation` says when it is made, and lists those about strings and records.
 
-- a temporal claim, a refinement, a timeout, a constraint on steps, a check for stuck instances, or
-  `possible`;
-- `cached_property`, `__eq__`, `vars`, `__dict__`, an object's method as a value, a way around
-  attribute lookup (`SlowMode.RAW_ACCESS`), a module such as `pickle`, or an `is` in a module
-  outside its folder.
-
-The compiler's presumptions about strings and records are these.  All but the first fail to the
-Python tier.
-
-- A plain `int` in an f-string, `str`, `%` or `format` is in a table.  That starts with 0 to 7, and
-  grows up to 1,024 strings.
-- In `f"{name}/lock"` or `"lock:" + name`, stored or used as a key, `name` is not itself built from
-  a plain `str`.
-- An item or key of `min`, `max` or `sorted` is not `None`.
-- In `row[key] = x` on a dict that is a record, the dict has the key.
-
-Where a field has a bound, a value of another type is an evaluation error instead.
-
-`mc prove`, `mc export` and `proved` claims first test the presumptions on up to 200,000 states.
-They reject a spec that would move to the Python tier, except that an action that leaves `None` in a
-plain field is still exported.  TLC can miss an exception only if its handler is omitted, and it
-arises in an unused value inside a helper or a loop.  `--store`, `--cluster`, `mc mutate` and
-`mc doc` presume too.
+`mc prove`, `mc export` and `proved` claims first test the presumptions (`check_presumptions`).
+`--store`, `--cluster`, `mc mutate` and `mc doc` presume too.
+`docs/reference/language/not-compiled.md` says what a user sees of all this.
 """
 
 from __future__ import annotations
@@ -106,7 +84,31 @@ _GROWTH: Final = 3
 
 
 class Speculation:
-    """What is presumed of one spec.  Repeat `attempt` until a block runs to its end."""
+    """What is presumed of one spec.  Repeat `attempt` until a block runs to its end.
+
+    The compiler's presumptions about strings and records are these.  All but the first fail to the
+    Python tier.
+
+    - A plain `int` in an f-string, `str`, `%` or `format` is in a table.  That starts with 0 to 7,
+      and grows up to 1,024 strings.
+    - In `f"{name}/lock"` or `"lock:" + name`, stored or used as a key, `name` is not itself built
+      from a plain `str`.
+    - An item or key of `min`, `max` or `sorted` is not `None`.
+    - In `row[key] = x` on a dict that is a record, the dict has the key.
+
+    Where a field has a bound, a value of another type is an evaluation error instead.
+
+    Unless `keeps_counts` is set, the tier may presume that `is` meets no tuple or frozen record.
+    `mc check` may therefore count fewer states and steps than a manifest has, since the gate never
+    presumes this.  With `happened`, even their verdicts can differ.  Nor is it presumed if the spec
+    has:
+
+    - a temporal claim, a refinement, a timeout, a constraint on steps, a check for stuck instances,
+      or `possible`;
+    - `cached_property`, `__eq__`, `vars`, `__dict__`, an object's method as a value, a way around
+      attribute lookup (`SlowMode.RAW_ACCESS`), a module such as `pickle`, or an `is` in a module
+      outside its folder.
+    """
 
     def __init__(
         self,
@@ -257,7 +259,11 @@ def refusing_omitted_handlers(spec: PreparedSpec) -> Generator[None]:
 
 
 def check_presumptions(spec: PreparedSpec, timeout_s: float | None = None) -> None:
-    """Test the presumptions of the IR by a short search.
+    """Test the presumptions of the IR by a search of up to 200,000 states.
+
+    Its callers reject a spec that would move to the Python tier, except that an action that leaves
+    `None` in a plain field is still exported.  TLC can miss an exception only if its handler is
+    omitted, and it arises in an unused value inside a helper or a loop.
 
     Raises: `SpecError` (MC124) if it reaches a handler that the IR lacks; `Misspeculation`.
     """

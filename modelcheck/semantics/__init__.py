@@ -1,1 +1,4 @@
-"""The semantics of the IR: the interpreter, LTL, traces and result types."""
+"""The semantics of the IR: the interpreter, LTL, and the type of a trace.
+
+Verdicts and other results are in `results/`.
+"""

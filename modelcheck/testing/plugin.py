@@ -1,14 +1,4 @@
-"""When `modelcheck` is installed, pytest collects specs along with other tests.
-
-```console
-$ pytest specs/outbox.py -v
-...
-specs/outbox.py::Outbox PASSED
-specs/outbox.py::Outbox.charged_at_most_once PASSED
-...
-specs/outbox.py::WithoutMemory PASSED
-...
-```
+"""Once `modelcheck` is installed, `pytest specs/outbox.py` runs the spec as these tests.
 
 | test | passes if |
 |---|---|
@@ -18,18 +8,11 @@ specs/outbox.py::WithoutMemory PASSED
 
 A failing test prints the report. A claim that is never exercised gives a warning, except in a
 variant. The warnings about vacuous liveness, and about a spec that is not compiled, never fail a
-test. Manifests are not read: use `mc gate` for those.
+test. Manifests are not read: use `mc gate` for those. [CI](../how-to/ci.md#pytest) says which files
+are collected, and how to run them in parallel.
 
 The claims of components, such as a history's promises, belong to the spec's test. One is a test of
 its own if you name it: `pytest specs/isis.py::Isis.total_order`.
-
-All claims of a spec share one search, and each variant has its own. `-k`, `--lf`, `-x` and
-`--junitxml` work as usual. With pytest-xdist, pass `--dist loadgroup`, so that the search is not
-repeated in each worker.
-
-A `.py` file is collected if it mentions `modelcheck` and defines a subclass of `Spec`, unless it
-matches `python_files`, as `test_*.py` does. Specs are imported only in child processes.
-`-p no:modelcheck` disables the plugin.
 
 Set parameters in the pytest configuration, with one entry for each model:
 

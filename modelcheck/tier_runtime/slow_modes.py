@@ -36,8 +36,9 @@ class SlowMode(Enum):
     RAW_ACCESS = "this may bypass attribute lookup, so objects are read whole", "do without it"
     """`__getattribute__`, `eval`, `weakref`, or another way around attribute lookup.
 
-    The others are `__getstate__`, `getattr_static`, `runtime_checkable`, `exec`, `gc`, `ctypes` and
-    assignment to `__class__`.  If the spec also passes `self` on, no step is memoised.
+    The others are `__getstate__`, `getattr_static`, `getmembers_static`, `runtime_checkable`,
+    `exec`, `gc`, `ctypes` and assignment to `__class__`.  If the spec also passes `self` on, no
+    step is memoised.
     """
 
     # States cannot share one interned object for equal records (`tier/state/heap.py`).

@@ -1,5 +1,7 @@
 """`mc export`: translate a spec to TLA+; read the traces of TLC and Apalache.
 
+`commands/export.py` calls this package, and `tla_import/` translates in the other direction.
+
 `value_encoding` and `union_representation` say how values are represented.  The rest becomes:
 
     an action            an operator with the same parameters; its `require`s come first

@@ -9,13 +9,11 @@ r"""`mc import`: translate a TLA+ model to a Python spec.
    Python.  The result is a `tree.Translation`, which the command formats with ruff.
 4. With `--tlc`, `comparison.differences.compare` tests the spec against TLC on the original text.
 
-For example,
+For example, the following model becomes the class below it.
 
     Init == x = 0
     Add(n) == x + n <= 3 /\ x' = x + n
     Next == \E n \in 1..2 : Add(n)
-
-becomes
 
     class Counter(Spec):
         x: int
@@ -34,15 +32,7 @@ The reference for the meaning of a model is TLC, including its order of evaluati
 without a translation is refused (`errors.py`).  Where a particular place may differ from TLC, a
 note in the spec's docstring says so.  Some general differences get no note: integers do not
 overflow, and the spec may miss an error that TLC meets in a value or branch that is not needed.
-`docs/how-to/from-tla.md` lists them.  In these cases, the spec follows TLC:
-
-- A path that omits a variable, a CASE without a match, and an index out of range all raise.
-- Under a disjunction in an action or in `Init`, an `Assert` or a CASE without a match is evaluated
-  in every branch until all variables have a value.  Later, and in claims, both stop at the first
-  true branch.  Any other error after a true branch may go unnoticed if the branches assign nothing.
-
-A recursive action becomes a `while` loop.  A Boolean that shares a place with integers becomes a
-member of the enum `Truth`, since `True == 1` in Python.
+`docs/how-to/from-tla.md` lists them, and `translation/` the cases in which the spec follows TLC.
 
 The result is an ordinary spec, so no engine or verdict knows about TLA+.  The translation imports
 neither the IR nor the compiler.

@@ -1,1 +1,4 @@
-"""One click command per module: options, help text and output."""
+"""One click command per module: options, help text and output.
+
+The work of each command is in `commands/`.
+"""

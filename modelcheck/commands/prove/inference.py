@@ -23,10 +23,6 @@ system, and has no lemmas and no lists, so the last strategy applies.
 IC3 proposes lemmas such as `not (self.free and c in self.holders)`, and induction proves them and
 mutual exclusion.  That settles every claim, so the reachable set is not tried.
 
-A printed lemma may need editing, for example if it builds a record whose constructor takes only
-keywords or checks its arguments.  It still counts for the proof, with a note, but there is no
-certificate until the user pastes it.
-
 To infer a new kind of lemma, extend `proofs/find/clause_search/`, and add no strategy here.
 
 Inferred lemmas are pasted into the class in memory, exactly as printed
@@ -500,7 +496,12 @@ def _infer_by_ic3(problem: _Problem) -> _Inference | None:
 
 
 def _prove_with_uniform_search(problem: _Problem) -> Attempt | None:
-    """Infer lemmas by IC3, within the bounds of samples; prove the claims without these bounds."""
+    """Infer lemmas by IC3, within the bounds of samples; prove the claims without these bounds.
+
+    A printed lemma may need editing, for example if it builds a record whose constructor takes only
+    keywords or checks its arguments.  It still counts for the proof, with a note, but there is no
+    certificate until the user pastes it.
+    """
     spec, names, deadline = problem.spec, problem.names, problem.deadline
     prover = FixedSizeProver(spec, deadline)
     system = prover.context.system  # a spec that has no encoding is rejected before the search

@@ -1,1 +1,4 @@
-"""Static checks on the typed IR for code that would make engines disagree or verdicts unsound."""
+"""Static checks on the typed IR for code that would make engines disagree or verdicts unsound.
+
+`loader/lints/` checks the syntax tree instead, and so also sees code that is not lowered.
+"""

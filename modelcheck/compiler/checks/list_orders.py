@@ -25,21 +25,9 @@ The facts presume two things, which the checks that use them verify:
 That is not circular: the facts hold up to the first operation that observes an order, so that
 operation is reported.
 
-These cases complete the argument:
-
-- Iterating a set, dict or sort: exchanged elements are unequal, and a dict's items have unequal
-  keys.
-- Concatenation, branches and calls: an exchange lies within one operand.
-- A list that is optional or in a tuple: the whole value is marked, with the exchanges of all its
-  lists.  It may only be passed on, tested for `None` or taken apart.  A helper may so return the
-  list, `None`, or a tuple with no other list.
-- A filter `key == k`, to which `key=` is lowered: if the keys of two elements differ, one of their
-  blocks is empty.  This does not hold in a `next` that may raise, which skips the errors of later
-  elements.
-- A loop that writes under a key: exchanged iterations use different entries, if all reads and
-  writes have the differing part at one position of the key.  A branch of a `match` or `isinstance`
-  may write any field if no unordered loop makes items of its class.
-- Anything else: the list must have no exchanges left, or the operation must ignore order.
+Each rule of `_SwapAnalysis` has its argument in its docstring, and `key_positions` has the one for
+a loop that writes under a key.  Where no rule applies, the list must have no exchanges left, or the
+operation must ignore order.
 
 A fact about a helper covers all its calls.  Early exits get no benefit, since the engines may run
 such a loop to its end.  Every back end must keep the order of a concatenation and of nested
@@ -139,6 +127,9 @@ class ListOrders:
 
         `loop_commutativity.py` uses this to show that accesses to a dict touch different entries.
         The set is empty unless `key` separates all swaps, at the same position in every context.
+
+        Exchanged iterations use different entries if all reads and writes have the differing part
+        at one position of the key.
         """
         positions = self._in_loop.get((id(key), id(loop)), _LoopFacts()).key_positions
         return positions - {None} if len(positions) == 1 else set()
@@ -216,7 +207,9 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
     def analyse_branches(self, branch: st.If, state: Locals) -> tuple[Exits[Locals], Exits[Locals]]:
         """Let each branch of `if isinstance(element, C)` see only its own classes of elements.
 
-        If only `Send` items may be exchanged, the branch for `Deliver` runs at fixed places.
+        If only `Send` items may be exchanged, the branch for `Deliver` runs at fixed places.  So a
+        branch of a `match` or `isinstance` may write any field if no unordered loop makes items of
+        its class.
         """
         if isinstance(branch.test, ex.IsInstance):
             operand = self._evaluate(branch.test.operand, state)
@@ -237,6 +230,11 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         self.loops[loop.depth] = loop
 
     def _push_loop(self, node: st.For | ex.Generator, state: Locals) -> None:
+        """Enter a loop or a clause of a comprehension.
+
+        In a set, dict or sort, exchanged elements are unequal, and a dict's items have unequal
+        keys.
+        """
         iterable = self._evaluate(node.iterable, state, is_iterated=True)
         self.loops.append(Loop.over(node, iterable, depth=len(self.loops)))
 
@@ -262,7 +260,14 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         return value
 
     def _transfer(self, node: Node, state: Locals) -> Value:
-        """Evaluate the operands of `node`, and combine their facts."""
+        """Evaluate the operands of `node`, and combine their facts.
+
+        In a concatenation, a branch or a call, an exchange lies within one operand.
+
+        If a list is optional or in a tuple, the whole value is marked, with the exchanges of all
+        its lists.  It may only be passed on, tested for `None` or taken apart.  A helper may so
+        return the list, `None`, or a tuple with no other list.
+        """
         if isinstance(node, ex.ListComprehension):
             return self._comprehension(node, state)
         operands: list[Value] = []  # in the order of the node's fields
@@ -324,7 +329,12 @@ class _SwapAnalysis(ForwardAnalysis[Locals]):
         return result
 
     def _filter_innermost_loop(self, condition: Expr, state: Locals) -> None:
-        """After `if key == wanted`, drop the swaps of elements that cannot both pass."""
+        """After `if key == wanted`, drop the swaps of elements that cannot both pass.
+
+        An argument `key=` is lowered to such a filter too.  If the keys of two elements differ, one
+        of their blocks is empty.  This does not hold in a `next` that may raise, which skips the
+        errors of later elements.
+        """
         loop = self.loops[-1]
         match condition:
             # The loop does not bind `wanted`, so it is the same in all iterations.

@@ -14,6 +14,7 @@ such a program, `TransitionSystem(program)` returns the subclass in `engines/pyt
     constant_comparisons      warn of comparisons of unrelated types in claims
     effects                   find side effects, and the searches that stop at a match
 
-`tier_runtime/control.py` gives the instrumented code its canonical set order and its iteration
-limit.
+This package takes no step of a search; `engines/python/tier/` does.  What both need is in
+`tier_runtime/`, whose `control.py` gives the instrumented code its canonical set order and its
+iteration limit.
 """

@@ -1,7 +1,7 @@
 """Turn the extracted events of one abstraction, broadcast or consensus, into its `History`.
 
 The judges in `broadcast.py` and `consensus.py` take a run at its word.  A real log may be split
-into parts, or may not have been read as its author meant.  `command.classify_files` therefore
+into parts, or may not have been read as its author meant.  `commands/classify/logs.py` therefore
 calls `judge_history`, which takes four steps:
 
 1. Judge the events, in `split_judge.py`.  Each *part*, a value of `--split`, is a run of its own.

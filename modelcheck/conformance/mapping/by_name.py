@@ -1,6 +1,4 @@
-"""The default mapping: an event names an action, and its keys name parameters and fields.
-
-A log that uses the spec's names needs no mapping file.  In each entry:
+"""Without a mapping file, an event names an action, and its keys name parameters and fields.
 
 - `event` is the action.  Case, `_` and `-` do not matter, and a component's path may be left out if
   the rest is unique.  The step of a `@process` from a label is `increment.swap`, `increment_swap`
@@ -28,9 +26,8 @@ a log, the result is `inconclusive` unless a trace is found without it.  A spec 
 
 **Calls.**  The operations of a sequential class are its public methods.  They may use `oneof`, and
 must keep their state in the instance.  Every argument without a default must be logged, and
-`result` is compared with what the method returns.  An array or an object needs an annotated result
-type.  The actions of a spec return nothing, so there `result` is the argument of the parameter
-`result`, which a guard can compare with the state.
+`result` is compared with what the method returns.  The actions of a spec return nothing, so there
+`result` is the argument of the parameter `result`, which a guard can compare with the state.
 
 **Jepsen.**  `:value` holds the arguments, and a method without parameters ignores it.  The
 annotated result type gives a completion its meaning:

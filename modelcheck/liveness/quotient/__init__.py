@@ -16,6 +16,7 @@ be unrolled to a real one, without the full graph.
 
 There are two fallbacks.  Compiled code raises `NeedsPythonEngine`, and `finder` then uses `graph`
 and `product`.  These raise `NeedsFullGraph`, and the check then runs without symmetry reduction.
+`selection.check_if_cheaper` lists the conditions of both.
 
 Composing the permutations on the edges unrolls the paths into all real executions, up to
 permutation.  The group is the stabiliser of the claim's arguments and constants, so it preserves
@@ -27,15 +28,4 @@ generate a group.  The unrolled SCC takes, enables or disables a fairness set ex
 does so for one in its orbit under that group.  So the argument in `liveness/__init__.py` applies
 without unrolling.  The lasso is validated like any other, but may differ from that of the full
 graph.
-
-From 200 orbits on, compiled code decides whether a lasso exists, and CPython builds it.  CPython
-also takes over if:
-
-- the symmetric sorts have more than 256 elements;
-- a conjunct or fairness set has more than 4 elements, or 512 placements of them;
-- more than 2,048 fairness sets are needed;
-- a constant that only temporal claims and `@fair` methods read breaks the symmetry.
-
-The full graph is used after an error in any iteration order, for fair refinements, for arguments
-with a `Monotonic` value, during the search, and after a limit other than depth.
 """

@@ -60,6 +60,18 @@ def check_if_cheaper(
 
     `search` is the safety search, reduced by `group`. The quotient is abandoned once it has cost
     as much as the full graph would.
+
+    From 200 orbits on, compiled code decides whether a lasso exists, and CPython builds it.
+    CPython also takes over if:
+
+    - the symmetric sorts have more than 256 elements;
+    - a conjunct or fairness set has more than 4 elements, or 512 placements of them;
+    - more than 2,048 fairness sets are needed;
+    - a constant that only temporal claims and `@fair` methods read breaks the symmetry.
+
+    The full graph is used after an error in any iteration order, for fair refinements, for
+    arguments with a `Monotonic` value, during the search, and after a limit other than depth.
+
     Requires: the system's context is active.
     """
     system, names = packer.system, options.properties

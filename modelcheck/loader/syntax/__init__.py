@@ -1,1 +1,1 @@
-"""Analyses of the Python syntax tree of a spec."""
+"""Analyses and rewrites of the Python syntax tree of a spec."""

@@ -1,4 +1,4 @@
-"""`mc bmc`: bounded model checking of safety and LTL claims.
+"""Bounded model checking of safety and LTL claims, for `commands/bmc.py`.
 
 The Python engine replays each counterexample, and a disagreement is an internal error.  Lassos are
 encoded from the same definition as in explicit search.  A refinement is inconclusive.

@@ -4,11 +4,12 @@ If the attempt left no CTI that satisfies its lemmas, z3 looks for one in a smal
 sampled bounds.  If that has no encoding, or is too slow, sampled states are recombined at random.
 No verdict depends on any of this.
 
-A CTI is a step from a state that satisfies the invariants to one that does not.  `command` calls
-`explain_failure` after the verdicts are built, and it may run briefly past `--time`.  Recombination
-takes each part of a state from one of two samples: `holders` from one and `free` from another may
-give a state that no trace reaches, and from which a step breaks mutual exclusion.  `_focus` then
-selects the fields that the step and the claim use, and up to four lemmas, for the report.
+A CTI is a step from a state that satisfies the invariants to one that does not.
+`commands/prove/command.py` calls `explain_failure` after the verdicts are built, and it may run
+briefly past `--time`.  Recombination takes each part of a state from one of two samples: `holders`
+from one and `free` from another may give a state that no trace reaches, and from which a step
+breaks mutual exclusion.  `_focus` then selects the fields that the step and the claim use, and up
+to four lemmas, for the report.
 
 Those lemmas may be unproved.  If the search has met a state that no lemma of its forms excludes,
 that state is shown.  `--full` and `--json` print every field and lemma.

@@ -1,8 +1,8 @@
 """What each method of `mc prove` is given, `ProofTask`, and what it returns, `Attempt`.
 
-`command` builds the task, a method returns the attempt, and `verdicts` turns that into a result.
-A task has two deadlines, so that a claim on which z3 uses up its time can still be refuted by a
-search.  With 60 s left, z3 gets 55 s; with 8 s, it gets 6 s.
+`commands/prove/command.py` builds the task, a method returns the attempt, and `verdicts` turns that
+into a result.  A task has two deadlines, so that a claim on which z3 uses up its time can still be
+refuted by a search.  With 60 s left, z3 gets 55 s; with 8 s, it gets 6 s.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """Export a single trace as ITF, Mermaid or DOT.
 
+These are for other tools; the text of a trace in a report comes from `report/traces/`.
+
 A result without a trace produces a placeholder that says why.
 
 After a complete check, `dot` has the state graph instead, if that has at most 2,000 nodes. With

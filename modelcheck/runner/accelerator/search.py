@@ -2,7 +2,7 @@
 
 A spec that the compiler rejects runs on CPython, which is called the *Python tier*. If it was
 rejected only because an iteration order may matter, the compiler can still build an *accelerator*:
-a compiled imitation of the spec. `engine_selection.py` then calls `search_accelerated`.
+a compiled imitation of the spec. `runner/engine_selection.py` then calls `search_accelerated`.
 
 This is speculative execution with a fallback. The native engine searches the accelerator, and one
 of three things happens:

@@ -1,7 +1,8 @@
 """Translate between the states of the Python tier and the packed states of its accelerator.
 
 After an accelerated search (`runner/accelerator/search.py`), the cross-check compares compiled code
-with the tier in some of the stored states. `searched.py` defines *interned*, *packed* and *id*.
+with the tier in some of the stored states. `runner/drivers/searched.py` defines *interned*,
+*packed* and *id*.
 
 Packing is a plain conversion of the fields. It has no inverse: several states of the tier may have
 one packed form, which also lacks the classes of containers. So a packed state is never rebuilt as

@@ -1,9 +1,9 @@
 """A short search on the Python tier, before machine code is generated for a spec's accelerator.
 
 The Python tier runs the specs that the compiler rejects. Some of those have an *accelerator*, a
-compiled stand-in (see `search.py`). But the tier finds a shallow bug, or finishes a
-small model, sooner than LLVM compiles. So `engine_selection.py` calls `try_tier` first, and uses
-the accelerator only if that returns `None`.
+compiled stand-in (see `search.py`). But the tier finds a shallow bug, or finishes a small model,
+sooner than LLVM compiles. So `runner/engine_selection.py` calls `try_tier` first, and uses the
+accelerator only if that returns `None`.
 
 For example, a model of 50 states ends within the budget, and no machine code is generated. For one
 of a million states, the queue soon predicts more than `Options.tier_trial_steps`. The trial is then

@@ -1,4 +1,4 @@
-"""The Python tier: run a spec class that was not lowered, freezing arbitrary objects.
+"""The engine of the Python tier: run a spec that `compiler/python_tier/` has described.
 
 A state is a tuple of integers, one for each field.  To take a step, the tier *thaws* the state into
 an instance of the class, calls the method, and *freezes* the instance into the next state.  That

@@ -27,17 +27,7 @@ A node has two kinds of edges. Its `successors` serve the analysis, and lead thr
 statement. The others (`follow`, `arms`, `exits`, `handlers`) serve the emission of code, and pass
 over the insides of kept statements.
 
-This decides how many states a spec has. Besides the fields, a state holds for each instance:
-
-- Its location: start, done, stopped, or a `yield` with the chain of `yield from`s that leads to it.
-  Each way into a `finally` is another location, as is each class that enters a handler with a bare
-  `raise`. Done and stopped hold no locals.
-- Its live locals, in every frame of that chain. Both outcomes of every test count, except that of
-  `while True`. Any read counts, including an argument, `+=` and mutation.
-- Its pending values: operands that are already evaluated, a result that waits for a `finally`, and
-  an exception whose name after `as` is read.
-- The position of each enclosing `for`, if a path reaches its next iteration. The loop variable is
-  an ordinary local.
+This decides how many states a spec has: `ProcessGraph` lists what a state holds for each instance.
 
 Algorithm: live variable analysis, to turn a generator into a state machine.
 """
@@ -216,6 +206,18 @@ class _Context:
 
 class ProcessGraph:
     """The graph of a process into which the exceptions `thrown` may be thrown.
+
+    Besides the fields, a state holds for each instance:
+
+    - Its location: start, done, stopped, or a `yield` with the chain of `yield from`s that leads to
+      it. Each way into a `finally` is another location, as is each class that enters a handler with
+      a bare `raise`. Done and stopped hold no locals.
+    - Its live locals, in every frame of that chain. Both outcomes of every test count, except that
+      of `while True`. Any read counts, including an argument, `+=` and mutation.
+    - Its pending values: operands that are already evaluated, a result that waits for a `finally`,
+      and an exception whose name after `as` is read.
+    - The position of each enclosing `for`, if a path reaches its next iteration. The loop variable
+      is an ordinary local.
 
     Raises: `SpecError` (MC380, MC382) if it is too large, or two calls could share a closure.
     """

@@ -18,6 +18,12 @@ its own if it defines the process, overrides one of its helpers, or changes what
 (see `_expands`). The new members have the names of the inherited ones, and so override them.
 
 The pass goes on after most mistakes, and raises them together at the end, one for each place.
+
+In this package, the *current module* is the one that is being expanded. The *home* of a definition
+is the module in which it is written.
+
+Saved traces and stores contain the generated names. Many are numbered in the order of their
+creation, so reordering calls of `fresh`, `declare` or `temporary` can invalidate those files.
 """
 
 from __future__ import annotations

@@ -17,6 +17,10 @@ and each `yield` is a `Suspend` whose only enclosing Python statements are `if`,
 removes a construct or moves a call out of an expression, and `inlining` bounds the number of calls,
 so the recursion ends.
 
+The walk hands each statement to `loops` (`for`), `hoisting` (calls within expressions), `inlining`
+(calls), `nested_functions` (`def`) or `unwinding` (`raise`, `try` and `with`). These share the
+tables of `context`.
+
 A compound statement that neither yields nor jumps to a handler is *kept*: it runs within one step,
 and so stays ordinary Python. A kept `for` may still contain `return` or `raise`; `control_flow`
 gives it flags for them.

@@ -25,6 +25,9 @@ A frame has only live locals, so states that differ in a dead one are equal. Thr
 `yield`: "start" if code precedes the first one, "done" if the body can end, and "stopped". A local
 that may be read before it is assigned holds a sentinel until then, and each read checks for it.
 
+One frame for each location keeps proofs short: a counter with a dict for each local would need
+lemmas to exclude a `KeyError`.
+
 The other members are the methods that `handles` calls, such as `_add_at_write`, `_add_local_seen`
 and `_add_stop`, and a counter and an action for each fault budget, such as `crashes=`.
 """

@@ -14,7 +14,8 @@ names from `fresh`, which avoids every name in the module. The user's text must 
 
 Each node of a template is on a line of the user's code, for reports, but in a column of its own
 beyond the text, by which `source.span.is_generated` tells it from a written one. The copies of a
-part keep the part's position, so several nodes may share one.
+part keep the part's position, so several nodes may share one. A generated node has an empty span,
+and reports never quote it. One that is inlined from another file also has an `origin` there.
 
 `SourceModule` also collects the diagnostics: `reject` raises one, and `recovering` records it.
 """

@@ -17,27 +17,12 @@ nothing catches it, or its constructor or cause may fail. `Flattener.protect` th
 if a handler may apply.
 
 A `with` that cannot be kept is first rewritten to a `try`, in the simplest form that its manager
-allows. If `__exit__` is known, ignores its arguments and never suppresses an exception:
+allows. `contextlib.suppress` becomes an `except`, and a `@contextmanager` is inlined around the
+body.
 
-    with self.guard:               expect_method(self.guard, Guard, '__exit__')
-        yield "work"               self.guard.__enter__()
-                             ->    Cleanup:
-                                       Suspend('work')
-                                   finally:
-                                       self.guard.__exit__(None, None, None)
-
-`contextlib.suppress` becomes an `except`, and a `@contextmanager` is inlined around the body.
-
-The result differs from CPython in these ways:
-
-- An exception that no handler could catch is an evaluation error where it is raised, before any
-  cleanup. A handler whose only way out is a bare `raise` counts as cleanup. A `finally` that may
-  jump, or raise a caught class, counts as a handler.
-- Around a `yield`, a `TypeError` from an operand of the wrong type is an evaluation error unless a
-  handler names that class. So is any exception in the guard of a `case`.
-- If a handler may raise its exception again, one whose class derives from two handled classes can
-  be an evaluation error, unless an `except` names it. `io.UnsupportedOperation` is an example.
-- There are no tracebacks: `__exit__` gets a placeholder, which is not `None`.
+The result differs from CPython in two ways. Some exceptions are evaluation errors where they are
+raised, as `flatten_try` lists. And there are no tracebacks: `__exit__` gets a placeholder, which is
+not `None`. `docs/reference/language/processes.md` says this to users.
 
 Exceptions are thus edges of the graph, and a `finally` is copied for each way out.  The result is
 an ordinary spec, so symmetry, proofs and export need no case for it.  A form that this pass cannot
@@ -45,8 +30,7 @@ express is refused.  Copies can grow exponentially, so a process has a size limi
 
 Classes are resolved before the file runs.  Each guess of an object's class is checked when the call
 runs, and an exception that the analysis misses is an evaluation error.  So neither can end as
-`holds`.  `Lock.__enter__` does not block, because `with a, b:` would then take both locks in one
-step and hide a deadlock.
+`holds`.
 
 Rejected: a second engine that runs the generators.  CPython cannot copy a suspended one.  A
 generator that is rebuilt by replay refers to old objects unless the whole trace is replayed, which
@@ -220,7 +204,20 @@ def _try_block(process: Flattener, node: ast.Try, scope: Scope) -> TryBlock:
 
 
 def flatten_try(process: Flattener, node: ast.Try, scope: Scope) -> list[ast.stmt]:
-    """Return a `Cleanup` or a `Catch`; with both `finally` and `except`, one within the other."""
+    """Return a `Cleanup` or a `Catch`; with both `finally` and `except`, one within the other.
+
+    The result differs from CPython in these ways:
+
+    - An exception that no handler could catch is an evaluation error where it is raised, before any
+      cleanup. A handler whose only way out is a bare `raise` counts as cleanup. A `finally` that
+      may jump, or raise a caught class, counts as a handler.
+    - Around a `yield`, a `TypeError` from an operand of the wrong type is an evaluation error
+      unless a handler names that class. So is any exception in the guard of a `case`. Where CPython
+      catches that, the cross-check disagrees, and the result is inconclusive.
+    - If a handler may raise its exception again, one whose class derives from two handled classes
+      can be an evaluation error, unless an `except` names it. `io.UnsupportedOperation` is an
+      example.
+    """
     line, variable = node.lineno, process.temporary()
     if node.finalbody:
         # A `finally` handles the exception if it can drop it, by a jump or by raising another one.
@@ -302,7 +299,17 @@ def is_suppression(process: Flattener, node: ast.With, scope: Scope) -> bool:
 
 
 def flatten_with(process: Flattener, node: ast.With, scope: Scope) -> list[ast.stmt]:
-    """Expand a `with` as PEP 343 does, or more simply if `__exit__` allows that."""
+    """Expand a `with` as PEP 343 does, or more simply if `__exit__` allows that.
+
+    If `__exit__` is known, ignores its arguments and never suppresses an exception:
+
+        with self.guard:               expect_method(self.guard, Guard, '__exit__')
+            yield "work"               self.guard.__enter__()
+                                 ->    Cleanup:
+                                           Suspend('work')
+                                       finally:
+                                           self.guard.__exit__(None, None, None)
+    """
     module, line, (item, *others) = process.module, node.lineno, node.items
     body = [edited(node, items=others)] if others else node.body
     if is_suppression(process, node, scope):

@@ -17,7 +17,7 @@ the original fields.  Further steps can only cost a proof, but a lost step could
 The cross-check tests this on real steps, through `replay`.  A recheck builds the form again from
 the options in the certificate, so the same options must keep giving the same form.
 
-`SafetyEncoding` chooses the options; every choice is sound.  `prove/cross_check.py` and
+`SafetyEncoding` chooses the options; every choice is sound.  `prove/cross_check/comparison.py` and
 `prove/explicit/early_failures.py` build the form again, so a new option must reach them too.
 
 Tests: `tests/unit/proofs/test_proof_form.py`.

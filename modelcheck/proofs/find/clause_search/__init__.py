@@ -31,7 +31,6 @@ into the spec and proved like any claim, so a mistake here cannot make a false c
     separation          the cheapest cubes that are true in one state and in no sample
     houdini             the main loop
     printing            cubes as `@invariant(lemma=True)` methods
-    python_syntax       Boolean expressions in Python, and their layout
 
 To infer a new kind of lemma, extend this search.  Do not add a template, since templates do not
 carry over from one style of spec to the next.  A new test of the state is a fact in `state_walk.py`

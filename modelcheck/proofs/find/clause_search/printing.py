@@ -9,6 +9,8 @@
 The conclusion is the most specific negative literal, and the others are premises.  A variable of a
 sort is a parameter.  An integer cannot be one, so it comes from a loop over the collection that a
 premise is about: `all(... for msg in self.network if ...)`.
+
+`python_syntax.py` has the Boolean expressions of Python, and their layout.
 """
 
 from __future__ import annotations

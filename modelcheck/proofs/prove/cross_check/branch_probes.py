@@ -25,7 +25,7 @@ The report counts the result, as in `compared 14 of 16 branches`.  The branches 
 count if a component's configuration fixes it, or if it only leads to an error.
 
 With `--for-all`, integer parameters grow to twice the constant in a missed test, up to 1,000, or
-less if the state is large.  Sorts grow only to the large size of `cross_check`, so a branch that
+less if the state is large.  Sorts grow only to the large size of `comparison.py`, so a branch that
 needs more elements is never compared.  `--cross-check STEPS` scales the budget.  There are no
 probes in `mc bmc`, for a spec with processes, or for a file that can be executed only once.
 """

@@ -24,19 +24,8 @@ A liveness proof also assumes that an encoded step is real.  `run_to_rest` tests
 The walks stay near the initial state.  If they agree with a proof, `BranchProbes` compares the
 branches that they did not take, from constructed states.
 
-The large size is about three times the declared one, plus seven.  A violation of a proved claim at
-any size withdraws all proofs.  The gate prints an evaluation error as a note, and fails if
-`evaluation` is listed as `proved`.  `run_to_rest` walks at the declared and the smallest size, and
-tests only the fair actions with fewer than 256 bindings.
-
-The sample has these limits, which neither `--time` nor `mc gate --cross-check all` lifts:
-
-- A step on which z3 returns unknown is not counted.
-- At the large size, timeouts are not taken.
-- Constructed states may not reach a branch behind a threshold above 1,000 (less in a large state),
-  a large sort or a process.
-- Where a claim is proved again without a declared bound, only the encoding that has the bound is
-  tested.
+A violation of a proved claim at any size withdraws all proofs.  `walk_encodings` lists the limits
+of the sample.
 
 Constructed states need not satisfy any invariant.  So an encoding must be exact in every state that
 its type invariant admits, or else call the step an error.
@@ -239,6 +228,17 @@ def walk_encodings(
     """Compare walks with `formulas`, and look for violations of the `selected` claims.
 
     The formulas have shown that those in `asserted` hold, in traces of up to `depth` steps.
+
+    The gate prints an evaluation error as a note, and fails if `evaluation` is listed as `proved`.
+
+    The sample has these limits, which neither `--time` nor `mc gate --cross-check all` lifts:
+
+    - A step on which z3 returns unknown is not counted.
+    - At the large size, timeouts are not taken.
+    - Constructed states may not reach a branch behind a threshold above 1,000 (less in a large
+      state), a large sort or a process.
+    - Where a claim is proved again without a declared bound, only the encoding that has the bound
+      is tested.
     """
     if budget == ALL_TRANSITIONS:  # random walks cannot tell when they have taken them all
         budget = None
@@ -356,7 +356,10 @@ def _symbolic_parameters(formulas: Formulas) -> tuple[Formula, Mapping[str, Term
 
 
 def _models(spec: PreparedSpec, formulas: Formulas) -> Iterator[_Model]:
-    """Yield the models to walk, which satisfy the assumptions if there are symbolic parameters."""
+    """Yield the models to walk, which satisfy the assumptions if there are symbolic parameters.
+
+    The large size is the nearest allowed one to three times the declared size, plus seven.
+    """
     assumed, terms = _symbolic_parameters(formulas)
     if not terms:
         yield _Model(spec, {}, 1)
@@ -504,7 +507,11 @@ class _Comparison:
                 taken += 1
 
     def run_to_rest(self, encoding: _FirstOrder, budget: int | None) -> None:
-        """Compare the proved temporal claims and the fair guards on whole walks.  Follows `run`."""
+        """Compare the proved temporal claims and the fair guards on whole walks.  Follows `run`.
+
+        It walks at the declared and the smallest size, and tests only the fair actions with fewer
+        than 256 bindings.
+        """
         temporal = self._model.spec.loaded.module.temporal
         claims = [claim.head for claim in temporal if claim.name in self._asserted]
         if not claims:

@@ -3,10 +3,10 @@
 A model may be too large for that, so arguments are guessed.  A disabled call is not rolled back:
 guesses are therefore tried on a scout, and only enabled moves on the instance that is observed.
 
-`cross_check` compares these walks with the formulas of a proof.  For each step, `_find_move` takes
-the actions in a random order that favours those seldom taken, and tries up to 12 bindings of each
-on the scout.  The first move that changes the state is repeated on the observed instance, whose
-fields are converted to a `Step`.  If the spec is in relational form, a third instance, the
+`prove/cross_check/` compares these walks with the formulas of a proof.  For each step, `_find_move`
+takes the actions in a random order that favours those seldom taken, and tries up to 12 bindings of
+each on the scout.  The first move that changes the state is repeated on the observed instance,
+whose fields are converted to a `Step`.  If the spec is in relational form, a third instance, the
 follower, makes the same move in the list form.  Work is counted by `meter`, and not by the clock,
 so the same spec always gets the same walks.
 """

@@ -14,28 +14,13 @@ The invariant is that a run depends on nothing but its recorded reads; a missed 
 false `holds`.  So an operation that is not listed here reads the whole field, and so does any use
 of `self.f` that is not instrumented.  To support another method, add it to the view of its class,
 with a probe for all that decides its result or whether it raises: `discard` needs none, but
-`remove` probes membership.  These rules avoid the known traps:
+`remove` probes membership.  These rules avoid the known traps, as do those of `_View`, `_ListView`
+and `ViewRecorder`:
 
-- Two indexes may name one item.  So a negative index or a slice reads the whole field, and an index
-  after `append` probes the length.
-- If an operand assigns the field, the view stays bound to the old container, and the field is
-  replaced.
-- A field may change its class, so every probe tests the class, and a view that is only edited
-  probes just that.  Subclasses and `defaultdict`, whose reads may insert, get no view.
 - Insertion order may be observed, so edits apply in program order, under the order mask.
 - Two orders of a set or dict may give different edits with one result.  So a run reads whole fields
   if its edits differ in reverse order, or if it may break a tie.  The run in reverse set order is
   never dropped, since the order may first matter in any state.
-- An entry may be stored in two places.  A run that leaves sharing reads whole fields, and edits the
-  state's pattern of aliases.
-- A field may share an object in one state and not in another.  States with sharing have their own
-  trees, and each read or write also tests the field's aliases (`state/suffixes.py`).
-- If a saved local refers to an object in a field, a step that touches the field tests that alias.
-  Claims and disabled runs test it only if they read the process.
-- The first guard of a process's action probes only the class of the frame.  So one entry covers all
-  the locals and aliases of an instance that waits at another label.
-- A state is thawed in full, and not cached, if a shared object takes its dict order from another
-  field, or if only sharing tells a set's members apart.
 - An error may depend on an unread entry.  So deletion and assignment to a list item probe first,
   and an edit that leaves a bound runs the step.
 
@@ -76,6 +61,11 @@ class _View:
     """A thawed container.  It stays bound to that container if the field is assigned.
 
     This class has what dicts and sets have in common, and the fallbacks that read the whole field.
+
+    - If an operand assigns the field, the view stays bound to the old container, and the field is
+      replaced.
+    - A field may change its class, so every probe tests the class, and a view that is only edited
+      probes just that.  Subclasses and `defaultdict`, whose reads may insert, get no view.
     """
 
     def __init__(
@@ -201,7 +191,11 @@ class _DictView(_View):
 
 
 class _ListView(_View):
-    """Its log has only stores; items beyond the old length have been appended."""
+    """Its log has only stores; items beyond the old length have been appended.
+
+    Two indexes may name one item.  So a negative index or a slice reads the whole field, and an
+    index after `append` probes the length.
+    """
 
     _appended = 0
 
@@ -250,7 +244,21 @@ _VIEW_CLASSES: Final[dict[type, type[_View]]] = {set: _SetView, dict: _DictView,
 
 
 class ViewRecorder:
-    """Gives views to one run at a time, and describes what that run has changed."""
+    """Gives views to one run at a time, and describes what that run has changed.
+
+    These rules keep the record complete where objects are shared:
+
+    - An entry may be stored in two places.  A run that leaves sharing reads whole fields, and edits
+      the state's pattern of aliases.
+    - A field may share an object in one state and not in another.  States with sharing have their
+      own trees, and each read or write also tests the field's aliases (`state/suffixes.py`).
+    - If a saved local refers to an object in a field, a step that touches the field tests that
+      alias.  Claims and disabled runs test it only if they read the process.
+    - The first guard of a process's action probes only the class of the frame.  So one entry covers
+      all the locals and aliases of an instance that waits at another label.
+    - A state is thawed in full, and not cached, if a shared object takes its dict order from
+      another field, or if only sharing tells a set's members apart.
+    """
 
     def __init__(self, instances: PythonTierInstances, control: StepControl) -> None:
         self._instances, self._control = instances, control

@@ -22,24 +22,8 @@ and so is read in full.
 `AttributeRecorder` thaws and records, and every probe goes through its `_ask`.  `_TemplateBuilder`
 describes the changes.
 
-These rules avoid the known traps:
-
-- The whole object is read for `__dict__`, `copy`, `pickle` and a choice among objects.  It is also
-  read if it gains or loses an attribute, or moves to another field, a new container, a greater
-  depth or another order mask.
-- A value eight levels down is read whole, so that nesting cannot overflow the stack.
-- A class has no lazy objects if it has slots, a data descriptor, a library's base class, `__del__`,
-  the user's `__eq__` or a hash by value.
-- A spec has none if it names `__getattribute__`, `__getstate__`, `getattr_static`,
-  `runtime_checkable`, `eval`, `exec`, `gc`, `ctypes`, `weakref` or a package that is not analysed.
-  The same goes for an assignment to `__class__`, and `vars` outside a special method.  If such a
-  name is computed, only the sampled reruns of steps, and of hits of claims, can detect it.
-- If a step replaces a component, the fields that refer to components are first read whole.  So is
-  the old component, if the step has fetched it.  If that is kept as data, it is stored as its
-  attributes alone.
-- If an object outlives the recording, in an exception or across `possible`, all lazy objects are
-  filled, and their fields are read whole.
-- If a claim assigns an attribute the value that it happens to have, its fields are read whole.
+Where a read could escape the probes, the whole value is read instead.  `AttributeRecorder` lists
+those cases, and `LazyClasses` in `outlines.py` the classes and specs that get no lazy objects.
 
 Reading a container of objects depends on all its keys, and any other container within an object is
 read whole.  An action stops using lazy objects when it stops using views, and a claim when it has
@@ -155,6 +139,19 @@ class AttributeRecorder:
 
     `read_everything` may end the recording at any point, if the objects are needed for longer.
     Classes have hooks only between `open` and `stop`.  On a later hit, the cache calls `apply`.
+
+    These are read whole:
+
+    - An object, for `__dict__`, `copy`, `pickle` and a choice among objects.  So is one that gains
+      or loses an attribute, or moves to another field, a new container, a greater depth or another
+      order mask.
+    - A value eight levels down, so that nesting cannot overflow the stack.
+    - The fields that refer to components, before a step replaces a component.  So is the old
+      component, if the step has fetched it.  If that is kept as data, it is stored as its
+      attributes alone.
+    - The fields of all lazy objects, which are filled, if an object outlives the recording, in an
+      exception or across `possible`.
+    - The fields of a claim that assigns an attribute the value that it happens to have.
     """
 
     def __init__(self, description: SpecDescription, heap: Heap, reads: list[int | Probe]) -> None:

@@ -51,6 +51,13 @@ class LazyClasses:
     Refusing a class is always safe: its instances are then read whole.  `hook` is the recorder's
     `__getattribute__`, which a class may have at the moment when it is examined.
     `test_no_way_to_an_attribute_goes_unrecorded` tries the ways around it.
+
+    A class has no lazy objects if it has slots, a data descriptor, a library's base class,
+    `__del__`, the user's `__eq__` or a hash by value.
+
+    A spec has none if it has a way around attribute lookup (`SlowMode.RAW_ACCESS` lists them),
+    imports a package that is not analysed, or uses `vars` outside a special method.  If such a name
+    is computed, only the sampled reruns of steps, and of hits of claims, can detect it.
     """
 
     def __init__(self, description: SpecDescription, heap: Heap, hook: object) -> None:
