@@ -82,6 +82,12 @@ class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
             self._hash = hash(frozenset(self._items.items()))
         return self._hash
 
+    def __setstate__(self, state: tuple[dict[str, object] | None, dict[str, object]]) -> None:
+        """Restore a pickled map without its hash, which is valid in one process only."""
+        attributes, slots = state
+        for name, value in {**(attributes or {}), **slots, "_hash": None}.items():
+            object.__setattr__(self, name, value)
+
     def __repr__(self) -> str:
         """Return an expression that constructs the map."""
         return f"Map({self._items!r})"
