@@ -40,11 +40,13 @@ from modelcheck.runner.dead_messages.monotonicity import Readers
 from modelcheck.runner.dead_messages.networks import Unfit, is_decided
 from modelcheck.runner.dead_messages.sampling import Networks, choose_networks, count_members
 from modelcheck.runner.dead_messages.tables import Tables, TooManyMessages
-from modelcheck.runner.drivers.native import hand_to_cross_check, stored_search
+from modelcheck.runner.drivers.native import (
+    check_initial_orders,
+    hand_to_cross_check,
+    stored_search,
+)
 from modelcheck.runner.drivers.native_counterexamples import HitLocation, ResultBuilder
 from modelcheck.runner.drivers.native_search import NativeSearch, SafetySearch
-from modelcheck.semantics.interpreter.environment import UntestedOrder
-from modelcheck.semantics.interpreter.every_order import find_order_dependences, new_budget
 from modelcheck.semantics.trace import Trace
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
@@ -65,10 +67,7 @@ def search_without_dead_messages(
     deadline, declared = Deadline.start(options.limits, observer), program.module
     networks = deadline.run_with_limits(partial(choose_networks, program))
     program = replace(program, module=_with_state_claims(declared, options.properties))
-    if declared.has_order_sites:  # The class computes most initial states, in one order.
-        dependences = find_order_dependences(program.module, new_budget(), None)
-        if deadline.run_with_limits(lambda: any(dependences)):
-            raise UntestedOrder
+    check_initial_orders(program.module, deadline)
     capacities = deadline.run_with_limits(partial(Capacities, program, options.limits.depth))
     for fact_words in _FACT_WORDS:
         rounds = _Rounds(program, networks, options, engine, deadline, fact_words)

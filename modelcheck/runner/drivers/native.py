@@ -102,10 +102,7 @@ def explore(
         limits = replace(limits, memory_bytes=None)
         allow_memory(_MIN_SHARDED_BYTES)
     module, deadline = program.module, Deadline.start(limits, observer)
-    if module.has_order_sites:  # The class computes most initial states, in one order.
-        dependences = find_order_dependences(module, new_budget(), None)
-        if deadline.run_with_limits(lambda: any(dependences)):
-            raise UntestedOrder
+    check_initial_orders(module, deadline)
     group = symmetry.TRIVIAL_GROUP
     if native.uses_symmetry:
         group = deadline.run_with_limits(lambda: symmetry.symmetry_group(module))
@@ -121,6 +118,17 @@ def explore(
         return conclude(_without_symmetry(result, causes), deadline)
     result = replace(check, group=symmetry.TRIVIAL_GROUP).run(capacities)
     return conclude(_without_symmetry(result, causes), deadline)
+
+
+def check_initial_orders(module: Typed, deadline: Deadline) -> None:
+    """Raise `UntestedOrder` if `@init` may depend on an iteration order.
+
+    Compiled code cannot test that: the class computes most initial states, in one order.
+    """
+    if module.has_order_sites:
+        dependences = find_order_dependences(module, new_budget(), None)
+        if deadline.run_with_limits(lambda: any(dependences)):
+            raise UntestedOrder
 
 
 def _without_symmetry(result: Result, causes: list[Cause]) -> Result:
