@@ -223,7 +223,7 @@ def _incomplete_diagnostic(
     elif reason is Reason.CROSS_CHECK:
         hint = f"to see where the checker and CPython differ, run `{actual.command}`"
     elif reason is Reason.DROPPED:
-        claims = (x.name for x in actual.result.properties if x.verdict == Inconclusive(reason))
+        claims = (x.name for x in actual.result.properties if x.could_see_dropped_message)
         hint = f"{quote_names(claims)} could see a dropped message; remove `{DROP_DEAD_MESSAGES}`"
     why = f"reason {reason.value}"
     if reason is Reason.MERGED and actual.result.path_gaps:

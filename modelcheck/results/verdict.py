@@ -327,6 +327,11 @@ class PropertyResult:
             return self.verdict.unconfirmed_depth is not None
         return isinstance(self.verdict, Violated)
 
+    @property
+    def could_see_dropped_message(self) -> bool:
+        """Whether the claim is left open because the search has dropped dead messages."""
+        return self.verdict == Inconclusive(Reason.DROPPED)
+
 
 @frozen(slots=True)
 class CoverResult:
@@ -692,7 +697,7 @@ class Result:
     @property
     def has_undecided(self) -> bool:
         """Whether a claim is left open because it could see a dropped message."""
-        return any(claim.verdict == Inconclusive(Reason.DROPPED) for claim in self.properties)
+        return any(claim.could_see_dropped_message for claim in self.properties)
 
     @property
     def is_refuted(self) -> bool:

@@ -316,8 +316,7 @@ def silenced() -> Generator[None]:
 
 def _checked_names(result: Result) -> frozenset[str]:
     """Return the claims and covers to compare.  The walks keep the messages that a search drops."""
-    dropped = verdicts.Inconclusive(verdicts.Reason.DROPPED)
-    claims = (claim for claim in result.properties if claim.verdict != dropped)
+    claims = (claim for claim in result.properties if not claim.could_see_dropped_message)
     return frozenset(claim.name for claim in (*claims, *result.covers))
 
 

@@ -54,7 +54,6 @@ from modelcheck.source.frozen import frozen
 _MAX_ROUNDS: Final = 30
 _FACT_WORDS: Final = (4, 16, 64)
 """The lengths of the bitsets of messages that are tried in turn."""
-_DROPPED: Final = Inconclusive(Reason.DROPPED)
 
 
 def search_without_dead_messages(
@@ -129,7 +128,7 @@ def _with_undecided(
                 )
                 raise Unfit(reason)
         elif not (is_searched and claims[name].has_violation):
-            claims[name] = verdicts.PropertyResult(name, kind, _DROPPED)
+            claims[name] = verdicts.PropertyResult(name, kind, Inconclusive(Reason.DROPPED))
     # A clause that reads a network may be exercised only beside dead messages.
     readers, functions = Readers(frozenset(networks.fields)), module.evaluated_claims()
     seeing = {name for name, function in functions.items() if readers.reads(*function.body)}
