@@ -11,26 +11,19 @@ fewer steps than the other's.
 
 from __future__ import annotations
 
-import argparse
-import compileall
-import json
-import re
 import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from statistics import geometric_mean
-from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
-from comparison.jobs import find_mc
-from comparison.machine import describe_machine
+from comparison.checkouts import ROOT, Model, fastest_runs, measure_check, run_groups
 from comparison.markdown import format_table
-from comparison.measure import Command, CommandFailedError, OutOfTimeError, measure
+from comparison.measure import CommandFailedError
 
-ROOT: Final = Path(__file__).resolve().parents[1]
 PORTS: Final = "benchmarks/specs/implementations"
 LARGE: Final = "benchmarks/specs/large"
-TIME_LIMIT_S: Final = 300
+STATE_LIMIT: Final = "--max-states=3000000"
 
 NATIVE_PORTS: Final = {
     "bookkeeper_recovery_fencing": "LedgerRecovery",
@@ -62,15 +55,6 @@ SCALED_PORTS: Final = {
     "riak_orswot_merge": ("MAX_UPDATES=5", "MAX_IN_FLIGHT=2"),
 }
 """Parameters that give over 300,000 states.  Two ports are compiled, and two only accelerated."""
-
-
-class Model(NamedTuple):
-    """A row of a table: a spec relative to the checkout, and values for its parameters."""
-
-    name: str
-    spec: str
-    parameters: tuple[str, ...] = ()
-    max_states: int | None = None
 
 
 class Run(NamedTuple):
@@ -105,7 +89,8 @@ class Comparison(NamedTuple):
 
 
 def _port(name: str, suffix: str = "", parameters: tuple[str, ...] = ()) -> Model:
-    return Model(name, f"{PORTS}/{name}.py::{NATIVE_PORTS[name]}{suffix}", parameters)
+    options = tuple(word for parameter in parameters for word in ("-p", parameter))
+    return Model(name, f"{PORTS}/{name}.py::{NATIVE_PORTS[name]}{suffix}", options)
 
 
 GROUPS: Final = {
@@ -114,9 +99,13 @@ GROUPS: Final = {
     "scaled": [_port(name, "Fixed", parameters) for name, parameters in SCALED_PORTS.items()],
     "library": [Model(name, f"specs/{name}.py") for name in ("isis", "two_phase_commit")],
     "search": [
-        Model("jgroups", f"{LARGE}/jgroups_toa.py::ToaFixed", max_states=3_000_000),
+        Model("jgroups", f"{LARGE}/jgroups_toa.py::ToaFixed", (STATE_LIMIT,)),
         Model("hotstuff", f"{LARGE}/hotstuff_signers.py::HotStuffFixed"),
-        Model("paxos", f"{LARGE}/paxos_numbered_nodes.py::PaxosFixed", ("MAX_ROUND=3",), 3_000_000),
+        Model(
+            "paxos",
+            f"{LARGE}/paxos_numbered_nodes.py::PaxosFixed",
+            ("-p", "MAX_ROUND=3", STATE_LIMIT),
+        ),
     ],
 }
 
@@ -126,23 +115,9 @@ def run_check(model: Model, checkout: Path) -> Run:
 
     Raises: `CommandFailedError` unless it gives a verdict, `OutOfTimeError`.
     """
-    options = [word for parameter in model.parameters for word in ("-p", parameter)]
-    verdicts = {"holds", "violated"}
-    if model.max_states is not None:
-        options += ["--max-states", str(model.max_states)]
-        verdicts.add("inconclusive")
-    with TemporaryDirectory(prefix="edit-loop-") as folder:
-        command = Command(
-            (find_mc(), "check", str(ROOT / model.spec), *options, "--json"),
-            (("PYTHONPATH", str(checkout)), ("MODELCHECK_CACHE", str(Path(folder, "cache")))),
-            exit_code=None,
-        )
-        measurement = measure((command,), Path(folder), TIME_LIMIT_S)
-    # The output also has the notes of standard error.
-    line = re.search(r"^\{.*", measurement.output, re.MULTILINE)
-    report = json.loads(line[0]) if line else {}
-    if report.get("verdict") not in verdicts:
-        message = f"no verdict from {checkout}: {measurement.output[-300:]}"
+    measurement, (report,) = measure_check(model, checkout)
+    if report["verdict"] == "inconclusive" and STATE_LIMIT not in model.options:
+        message = f"inconclusive in {checkout}: {report['reason']}"
         raise CommandFailedError(message)
     result = {key: report[key] for key in ("exit_code", "distinct", "generated", "depth")}
     result["verdicts"] = {claim["name"]: claim["verdict"] for claim in report["properties"]}
@@ -151,9 +126,10 @@ def run_check(model: Model, checkout: Path) -> Run:
 
 
 def compare(model: Model, other: Path, turns: int) -> Comparison:
-    """Run a model in both checkouts alternately, so that a drift in speed affects both."""
-    pairs = [(run_check(model, other), run_check(model, ROOT)) for _ in range(turns)]
-    theirs, ours = (min(runs, key=lambda run: run.cpu_s) for runs in zip(*pairs, strict=True))
+    """Run a model in both checkouts."""
+    theirs, ours = fastest_runs(
+        lambda: (run_check(model, other), run_check(model, ROOT)), turns, lambda run: run.cpu_s
+    )
     print(f"{model.name}: {theirs.cpu_s:.2f} s -> {ours.cpu_s:.2f} s", file=sys.stderr)
     return Comparison(model.name, theirs, ours)
 
@@ -181,43 +157,5 @@ def _format_row(row: Comparison) -> list[str]:
     return [f"`{name}`", f"{ours.result['distinct']:,}", *times, *memory, steps]
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Print a table for each selected group, and return the exit code."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument(
-        "--against", type=Path, required=True, metavar="CHECKOUT", help="the other checkout"
-    )
-    parser.add_argument("--groups", nargs="+", choices=GROUPS, default=[*GROUPS])
-    parser.add_argument("--only", default="", metavar="REGEX", help="models such as 'etcd|isis'")
-    parser.add_argument("--turns", type=int, default=1, metavar="N", help="the fastest of N runs")
-    options = parser.parse_args(arguments)
-    other = options.against.resolve()
-    if not (other / "modelcheck" / "__init__.py").is_file():
-        parser.error(f"--against needs a checkout, but {other} has no package `modelcheck`")
-    selected = {
-        group: [model for model in GROUPS[group] if re.search(options.only, model.name)]
-        for group in options.groups
-    }
-    if not any(selected.values()):
-        parser.error("--only matches no model of these groups")
-    for checkout in (other, ROOT):  # An installed package has bytecode.
-        compileall.compile_dir(checkout / "modelcheck", quiet=1)
-    print(f"Machine: {describe_machine()}\n")
-    faults: list[str] = []
-    for group, models in selected.items():
-        rows: list[Comparison] = []
-        for model in models:
-            try:
-                rows.append(compare(model, other, options.turns))
-            except (CommandFailedError, OutOfTimeError) as error:
-                faults.append(f"{group}, {model.name}: {error}")
-        faults += [f"{group}, {difference}" for row in rows for difference in row.differences()]
-        if rows:
-            print(format_group(group, rows), flush=True)
-    for fault in faults:
-        print(f"- **FAILED**: {fault}")
-    return int(bool(faults))
-
-
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(run_groups(__doc__, GROUPS, compare, format_group, needs_other=True))
