@@ -14,7 +14,8 @@ import statistics
 import subprocess
 import sys
 import time
-from collections import defaultdict
+from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -50,6 +51,14 @@ class Timing(NamedTuple):
     def ratio(self) -> float:
         """TLC's time divided by ours."""
         return self.tlc_s / self.ours_s
+
+
+class Untimed(NamedTuple):
+    """A model that has no timing, and why."""
+
+    name: str
+    states: int
+    reason: str
 
 
 def time_tlc(row: dict[str, str], root: Path, folder: Path, limit_s: float) -> float:
@@ -100,8 +109,11 @@ def time_ours(row: dict[str, str], root: Path, folder: Path, limit_s: float) -> 
     return import_s, check_s
 
 
-def format_timings(timings: list[Timing]) -> str:
-    """Return the models with the lowest, the median and the highest ratio, and then all."""
+def format_timings(timings: Sequence[Timing], untimed: Sequence[Untimed]) -> str:
+    """Return the models with the lowest, the median and the highest ratio, and then all.
+
+    The last table becomes the report's CSV file, and alone names the models that are not timed.
+    """
     ranked = sorted(timings, key=lambda timing: timing.ratio)
     picks = {"worst": ranked[0], "median": ranked[(len(ranked) - 1) // 2], "best": ranked[-1]}
     summary = format_table(
@@ -118,12 +130,13 @@ def format_timings(timings: list[Timing]) -> str:
         f" the ratio is {min(alone):.2f} to {max(alone):.2f},"
         f" with a median of {statistics.median_low(alone):.2f}."
     )
+    rows = [
+        (each.name, *_cells(each.states, each.import_s, each.check_s, each.tlc_s, each.ratio), "-")
+        for each in ranked
+    ]
+    rows += [(each.name, f"{each.states:,}", "-", "-", "-", "-", each.reason) for each in untimed]
     details = format_table(
-        ("model", "states", "import, s", "check, s", "TLC, s", ratio_column(TLC)),
-        (
-            (each.name, *_cells(each.states, each.import_s, each.check_s, each.tlc_s, each.ratio))
-            for each in ranked
-        ),
+        ("model", "states", "import, s", "check, s", "TLC, s", ratio_column(TLC), "not timed"), rows
     )
     return f"{summary}\n\n{totals}\n\n{details}"
 
@@ -140,7 +153,7 @@ def main() -> int:
     parser.add_argument("--states", type=int, default=10_000, metavar="N", help="the largest model")
     parser.add_argument("--time", type=float, default=30, metavar="S", help="limit for each tool")
     options = parser.parse_args()
-    timings, untimed = list[Timing](), defaultdict[str, list[str]](list)
+    timings, untimed = list[Timing](), list[Untimed]()
     for row in read_models(options.table):
         states = int(row["distinct"] or 0)
         if row["result"] != "success" or not 0 < states <= options.states:
@@ -154,11 +167,11 @@ def main() -> int:
                 tlc_s = time_tlc(*arguments)
                 timings.append(Timing(name, states, *time_ours(*arguments), tlc_s))
             except NotTimedError as error:
-                untimed[str(error)].append(name)
+                untimed.append(Untimed(name, states, str(error)))
     if timings:
-        print(format_timings(timings))
-    for reason, names in untimed.items():
-        print(f"\nNot timed ({len(names)}), because {reason}: {', '.join(names)}.")
+        print(format_timings(timings, untimed))
+    for reason, count in Counter(each.reason for each in untimed).items():
+        print(f"\nNot timed ({count}), because {reason}.")
     return int(not timings)
 
 

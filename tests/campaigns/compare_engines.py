@@ -32,6 +32,8 @@ LONG_SPEC_INTERVAL: Final = 16
 """One spec in this many is long."""
 GC_INTERVAL: Final = 100
 """Collect garbage once per this many specs; automatic collection takes a seventh of the time."""
+OUTCOMES: Final = ("equal", "different", "rejected", "unsupported", "without an initial state")
+"""What becomes of a spec.  These come first in the tally, before what the comparisons covered."""
 
 
 def generate_seeded_spec(seed: int, number: int, *, with_temporal: bool = False) -> GeneratedSpec:
@@ -99,7 +101,8 @@ def main(arguments: list[str]) -> int:
             else engine_comparison.compare_engines
         )
         tally = compare_all(options.seed, options.specs, compare, with_temporal=options.runs)
-    summary = ", ".join(f"{count} {what}" for what, count in sorted(tally.items()))
+    order = [*OUTCOMES, *sorted(tally)]
+    summary = ", ".join(f"{tally[what]} {what}" for what in sorted(tally, key=order.index))
     different = tally["different"] or "none"
     sys.stdout.write(f"The results differ for {different} of {options.specs} specs.\n\n")
     sys.stdout.write(f"seed {options.seed}: {summary}\n")

@@ -5,7 +5,8 @@ from __future__ import annotations
 import sys
 
 import pytest
-from small_models import Timing, format_timings, main
+from comparison.markdown import TABLE, table_to_csv
+from small_models import Timing, Untimed, format_timings, main
 from support.oracles.tlc import needs_tlc
 
 CLOCK = """\
@@ -24,13 +25,21 @@ def test_the_ratio_counts_the_import_and_the_summary_ranks_by_it():
             Timing("even", 20, import_s=0.5, check_s=0.5, tlc_s=1.0),
             Timing("fast", 3000, import_s=0.5, check_s=1.5, tlc_s=6.0),
             Timing("slow", 10, import_s=3.0, check_s=1.0, tlc_s=1.0),
-        ]
+        ],
+        [],
     )
     assert "| small TLA+, worst | 10 | 4.00 | 1.00 | 0.25 |" in text
     assert "| small TLA+, median | 20 | 1.00 | 1.00 | 1.00 |" in text
     assert "| small TLA+, best | 3,000 | 2.00 | 6.00 | 3.00 |" in text
     assert "faster than TLC on 1 of these 3 models" in text
     assert "the ratio is 1.00 to 4.00, with a median of 2.00." in text
+
+
+def test_a_model_that_is_not_timed_is_named_only_in_the_rows():
+    text = format_timings([Timing("even", 20, 0.5, 0.5, 1.0)], [Untimed("`odd`", 1234, "**slow**")])
+    assert text.count("odd") == 1
+    rows = table_to_csv(TABLE.findall(text)[-1]).splitlines()
+    assert rows[1:] == ["even,20,0.50,0.50,1.00,1.00,", "odd,1234,,,,,slow"]
 
 
 @needs_tlc
@@ -48,5 +57,7 @@ def test_only_a_small_model_with_the_published_count_is_timed(tmp_path, monkeypa
     assert main() == 0
     text = capsys.readouterr().out
     assert "| `clock/Right` | 3 |" in text
-    assert "has another count: `clock/Miscounted`." in text
+    reason = "this version of TLC fails or has another count"
+    assert f"| `clock/Miscounted` | 4 | - | - | - | - | {reason} |" in text
+    assert f"Not timed (1), because {reason}." in text
     assert "Large" not in text
