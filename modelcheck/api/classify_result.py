@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from modelcheck.api.old_pickles import register_old_names
 from modelcheck.conformance.classify.report import history_name
+from modelcheck.conformance.classify.result import LogClassification
 from modelcheck.formats import LOG_CLASSIFICATION
 from modelcheck.lang.values import Map
 from modelcheck.report.terminal import RenderOptions
@@ -13,7 +15,6 @@ from modelcheck.report.terminal import RenderOptions
 if TYPE_CHECKING:
     from modelcheck.api.conform_result import Form
     from modelcheck.conformance.classify.history import History
-    from modelcheck.conformance.classify.result import LogClassification
     from modelcheck.conformance.classify.run import Verdict
 
 
@@ -73,3 +74,6 @@ def _convert(history: History) -> HistoryResult:
         Map((name, it.explanation) for name, it in shown.items()),
         Map((name, tuple(event.origin for event in it.events)) for name, it in shown.items()),
     )
+
+
+register_old_names()

@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Literal, TypeAlias
 
+from modelcheck.api.old_pickles import register_old_names
 from modelcheck.conformance.report import totals_text
 from modelcheck.formats import CONFORMANCE
 from modelcheck.lang.values import Map
 from modelcheck.report.terminal import RenderOptions
+from modelcheck.results import state_analysis  # noqa: F401  # Old pickles name it.
 from modelcheck.results.conformance import Conformance
 from modelcheck.runner.exit_status import worst_exit_code
 
@@ -128,3 +130,6 @@ def _to_log_result(result: Conformance) -> LogResult:
 def _render(results: Sequence[Conformance], form: str) -> str:
     parts = [CONFORMANCE.render(result, form, RenderOptions()) for result in results]
     return CONFORMANCE.join(parts, form, results[0].spec)
+
+
+register_old_names()

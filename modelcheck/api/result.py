@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import io
-import pickle
 import sys
 from collections.abc import Collection, Iterable
-from dataclasses import MISSING, dataclass, field, fields, is_dataclass
+from dataclasses import dataclass, field
 from html import escape
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 from modelcheck.api.errors import Finding
+from modelcheck.api.old_pickles import load_outcome
 from modelcheck.formats import OUTCOME
 from modelcheck.lang.values import Map
 from modelcheck.source.quoting import did_you_mean
@@ -332,7 +331,7 @@ class CheckResult:
 
         `only` restricts it to the named claims and covers.
         """
-        return render_report(_load_outcome(self._outcome), form, only)
+        return render_report(load_outcome(self._outcome), form, only)
 
     def __setstate__(self, state: dict[str, object]) -> None:
         """Restore a pickled result.  One from before 0.7.0 lacks `no_violation_found`."""
@@ -376,32 +375,3 @@ def render_report(outcome: Outcome, form: str, names: Collection[str] | None = N
         return OUTCOME.join([OUTCOME.render(selected, form, RenderOptions())], form, outcome.spec)
     finally:
         sys.set_int_max_str_digits(max_digits)
-
-
-# --- The outcome in a result, which an earlier release may have pickled.
-
-_MOVED_PACKAGES: Final = {
-    "modelcheck.report.results": "modelcheck.results",
-    "modelcheck.semantics.results": "modelcheck.results",
-}
-"""The new name of each package that had a class of an `Outcome` in 0.6.0 or later."""
-
-
-class _OutcomeUnpickler(pickle.Unpickler):
-    def find_class(self, module: str, name: str, /) -> Any:  # noqa: ANN401  # as in the base class
-        package, dot, last = module.rpartition(".")
-        return super().find_class(_MOVED_PACKAGES.get(package, package) + dot + last, name)
-
-
-def _load_outcome(pickled: bytes) -> Outcome:
-    """Unpickle an outcome, and give their `default` to the fields that its classes have gained.
-
-    Requires: a new field has a plain default, and no set or key in the outcome hashes it.
-    """
-    unpickler = _OutcomeUnpickler(io.BytesIO(pickled))
-    outcome: Outcome = unpickler.load()
-    for obj in filter(is_dataclass, unpickler.memo.copy().values()):  # It has every instance.
-        for member in fields(obj):
-            if member.default is not MISSING and not hasattr(obj, member.name):
-                object.__setattr__(obj, member.name, member.default)
-    return outcome

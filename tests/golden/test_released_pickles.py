@@ -1,4 +1,4 @@
-"""A `CheckResult` that 0.6.0 or 0.6.1 pickled opens whole.
+"""The results that 0.6.0 or 0.6.1 pickled open whole.
 
 `released/cff38eb48-pickles/write` has the commands. Never run them or edit their spec.
 """
@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import json
 import pickle
+import subprocess
+import sys
 from pathlib import Path
 from typing import get_args
 
@@ -63,3 +65,13 @@ def test_a_report_has_the_verdict_and_the_counts(results):
     for result in results.values():
         report = json.loads(result.report("json"))
         assert (report["verdict"], report["distinct"]) == (result.verdict, result.figures.distinct)
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [("conform", "the spec has {Letter(Node1)}"), ("classify", 'a delivered "1" twice')],
+)
+def test_the_result_of_a_log_opens_in_a_new_process(name, text):
+    script = "import pickle, sys; print(pickle.load(sys.stdin.buffer).report())"
+    pickled = (FOLDER / f"{name}.pickle").read_bytes()
+    assert text in subprocess.check_output([sys.executable, "-c", script], input=pickled).decode()
