@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from enum import Enum
 from functools import partial
 from itertools import takewhile
 from typing import Final, NamedTuple
@@ -66,17 +67,22 @@ from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.simplify import FALSE
 from modelcheck.source.span import Span
 
-_ANY_KEY: Final = ex.Local("", INT)
-_LATER_INDEX: Final = ex.Local(" ", INT)
-"""Any index that exceeds the number of the loop's current iteration, which counts from 0."""
-_NONZERO_INDEX: Final = ex.Local("  ", INT)
-"""Any index but the first."""
-_LENGTH: Final = ex.Local("   ", INT)
-"""Stands for the length of a list, as a part of it that is distinct from all items."""
 _NEW_COLLECTIONS: Final = (
     *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.Concat, ex.SetBinary),
     *(ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
 )
+
+
+class _Key(Enum):
+    """The keys of a late read that no expression names.  Each is a local that no code can bind."""
+
+    ANY = ex.Local("<any key>", INT)
+    LATER = ex.Local("<later index>", INT)
+    """Any index that exceeds the number of the loop's current iteration, which counts from 0."""
+    NONZERO = ex.Local("<nonzero index>", INT)
+    """Any index but the first."""
+    LENGTH = ex.Local("<length>", INT)
+    """Stands for the length of a list, as a part of it that is distinct from all items."""
 
 
 class LateRead(NamedTuple):
@@ -154,7 +160,9 @@ def rebinds_late_read(loop: For, call_graph: CallGraph) -> bool:
 def late_reads(loop: For, call_graph: CallGraph) -> list[LateRead]:
     """Return what CPython reads between the iterations, if the loop is over a generator."""
     items = _without_implicit_copy(loop.iterable)
-    return [*_late_reads(items, _LATER_INDEX, call_graph)] if is_generator_expression(items) else []
+    if not is_generator_expression(items):
+        return []
+    return [*_late_reads(items, _Key.LATER.value, call_graph)]
 
 
 def _changed(name: str, span: Span, loop: For) -> ChangedWhileIterated:
@@ -183,14 +191,14 @@ def _late_reads(
             # One clause yields at most once for each item, so it is never behind the loop.
             # Several may be, but they have taken the first item before they yield.
             if len(clauses) > 1:
-                key = _NONZERO_INDEX if key is _LATER_INDEX else _ANY_KEY
+                key = _Key.NONZERO.value if key is _Key.LATER.value else _Key.ANY.value
             for clause in clauses[:count]:
                 if isinstance(clause.iterable, ex.Keys | ex.Items):
                     key = ex.Local(clause.targets[0], INT)
                 for operand in _chained(clause.iterable, items.span):
                     for read in visit(operand, key, reads_items=True):
                         yield from _parts_read(read, clause, rest)
-                    key = _ANY_KEY
+                    key = _Key.ANY.value
             yield from map(LateRead, _free_places(_with_length_keys(rest), call_graph))
         case ex.Keys(operand) | ex.Items(operand):
             yield from visit(operand, key)
@@ -198,7 +206,7 @@ def _late_reads(
             yield from (*visit(then, key), *visit(otherwise, key))
         case ex.Reversed() | ex.MapValues() | ex.ListLiteral():
             for operand in filter(is_expr, children(items)):
-                yield from visit(operand, _ANY_KEY)
+                yield from visit(operand, _Key.ANY.value)
         case _ if place := as_place(items):
             yield LateRead(KeyPlace(place, key, NEVER), len(steps(place)))
         case _ if not isinstance(items, _NEW_COLLECTIONS) or (
@@ -249,9 +257,9 @@ def _measured(node: Node) -> list[Expr]:
 
 
 def _with_length_keys(node: Node) -> Node:
-    """Replace each `len(xs)` of a list by `xs[_LENGTH]`."""
+    """Replace each `len(xs)` of a list by `xs[<length>]`."""
     if isinstance(node, ex.Size) and isinstance(node.operand.type, ListType):
-        node = ex.Index(node.operand, _LENGTH, INT)
+        node = ex.Index(node.operand, _Key.LENGTH.value, INT)
     return replace_children(node, _with_length_keys)
 
 
@@ -328,9 +336,10 @@ def _is_behind(write: Assign, written: KeyPlace, later: Expr, own: _OwnKey | Non
     is_first = isinstance(written.key, ex.Literal) and written.key.value == 0
     replaces_item = written is write.place and not write.in_place
     is_passed = {
-        _LATER_INDEX: is_own or is_first,
-        _NONZERO_INDEX: is_first and replaces_item,  # Inner clauses may still read the old item.
-        _LENGTH: True,
+        _Key.LATER.value: is_own or is_first,
+        # Inner clauses may still read the old item.
+        _Key.NONZERO.value: is_first and replaces_item,
+        _Key.LENGTH.value: True,
     }
     if later in is_passed:  # These say nothing about the keys of a dict.
         return is_passed[later] and not has_distinct_places(container)
