@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import linecache
-import re
 from collections import UserDict, deque
 from collections.abc import Callable, Iterable, KeysView, Mapping
 from functools import cache, partial
@@ -67,12 +66,26 @@ def _delegate(texts: Mapping[str, str], code: CodeType | None) -> str | None:
         return None
     text = texts.get(code.co_filename) or "".join(linecache.getlines(code.co_filename))
     for node in ast.walk(ast.parse(text)):
-        if isinstance(node, ast.FunctionDef) and node.lineno == code.co_firstlineno:
-            body = "".join(map(ast.unparse, node.body[ast.get_docstring(node) is not None :]))
-            form = r"{0}\.\w+\[{1}]" if node.name == "__getitem__" else r"{1} in {0}\.\w+"
-            if re.fullmatch("return " + form.format(*code.co_varnames, "", ""), body):
-                return code.co_names[-1]  # A private name is mangled there; any hooks come first.
+        if (
+            isinstance(node, ast.FunctionDef)
+            and node.lineno == code.co_firstlineno
+            and _delegation(node) == code.co_varnames[:2]
+        ):
+            return code.co_names[-1]  # A private name is mangled there; any hooks come first.
     return None
+
+
+def _delegation(method: ast.FunctionDef) -> tuple[str, str] | None:
+    """Return the names `self` and `x` if the body is one of the forms that `_delegate` knows."""
+    is_getitem = method.name == "__getitem__"
+    match is_getitem, method.body[ast.get_docstring(method) is not None :]:
+        case (True, [ast.Return(ast.Subscript(ast.Attribute(ast.Name(owner)), ast.Name(item)))]) | (
+            False,
+            [ast.Return(ast.Compare(ast.Name(item), [ast.In()], [ast.Attribute(ast.Name(owner))]))],
+        ):
+            return owner, item
+        case _:
+            return None
 
 
 def _keys(delegate: _Delegate, table: PyObject) -> Iterable[object]:
