@@ -37,10 +37,10 @@ _MAX_COUNT: Final = 5
 
 def may_help(error: EncodingError, module: Module) -> bool:
     """Return whether to encode the steps again with these forms, after `error`."""
-    if error.why == Unsupported.COUNT.error().why:
+    if error.kind is Unsupported.COUNT:
         # An error at a field is in the check of its bound, which stored proofs have left out.
         return all(error.span != field.span for field in module.fields)
-    return error.why == Unsupported.COMPUTED_LIST.error().why
+    return error.kind is Unsupported.COMPUTED_LIST
 
 
 def translate(expr: Expr, env: FirstOrderEnv, evaluate: Evaluator) -> Value | None:

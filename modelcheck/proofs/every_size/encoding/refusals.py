@@ -139,7 +139,7 @@ class Unsupported(Enum):
     def error(self) -> EncodingError:
         """Return the error to raise; the callers add its location."""
         why, rewrite = self.value
-        return EncodingError(why, rewrite=rewrite)
+        return EncodingError(why, rewrite=rewrite, kind=self)
 
 
 class NestedCollectionError(EncodingError):

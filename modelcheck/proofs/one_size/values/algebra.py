@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Generator, Iterable, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import field
+from enum import Enum
 from itertools import zip_longest
 from typing import Final
 
@@ -44,15 +45,19 @@ _ABSENT: Final[Guarded] = (False, types.SymbolicNone())
 class EncodingError(Exception):
     """A construct cannot be encoded as a formula; `why` describes it, and `span` locates it.
 
-    `rewrite` says what to write instead, if that is known.
+    `rewrite` says what to write instead, if that is known.  `kind` is the construct's member of
+    `Unsupported`, if that has made the error.
     """
 
-    def __init__(self, why: str, span: Span = NO_SPAN, *, rewrite: str = "") -> None:
+    def __init__(
+        self, why: str, span: Span = NO_SPAN, *, rewrite: str = "", kind: Enum | None = None
+    ) -> None:
         """Record the description of the construct."""
         super().__init__(why)
         self.why = why
         self.span = span
         self.rewrite = rewrite
+        self.kind = kind
 
     def locate(self, span: Span) -> None:
         """Set the location, unless a narrower one is known."""
