@@ -23,7 +23,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
 from itertools import takewhile
-from typing import Final
+from typing import Final, NamedTuple
 
 from modelcheck.compiler.checks.call_graph import CallGraph
 from modelcheck.ir.claims import ClaimKind
@@ -61,6 +61,19 @@ from modelcheck.source.diagnostic import ConfigError
 from modelcheck.source.frozen import frozen
 
 _MAX_INTERPRETED_STATES: Final = 10_000
+
+
+class VoidProofs(NamedTuple):
+    """The proved claims, split by the first reason for which each proof may overlook a step."""
+
+    hidden_error: Unknown | None
+    """Why the proof of `evaluation` is void, if it is."""
+    beyond_limits: set[str]
+    """The claims that need `evaluation`, which is not proved."""
+    beyond_bounds: set[str]
+    """The claims that need an unproved bound of a field."""
+    standing: set[str]
+    """The others, whose proofs count."""
 
 
 @frozen(eq=False)
@@ -137,25 +150,40 @@ class EncodingLimits:
     def _hides_no_error(self, induction: InductionProof) -> bool:
         return EVALUATION not in induction.claims or self.order.hidden_error is None
 
+    def void_proofs(
+        self, proved: Mapping[str, Collection[str]], encodings: Sequence[Encoding]
+    ) -> VoidProofs:
+        """Return which proofs may overlook a step.  `proved` has the lemmas of each proved claim.
+
+        Raises: as `IterationOrder.hidden_error` and `FieldBounds.void_claims` do.
+        """
+        standing = {*proved}
+        hidden_error = self.order.hidden_error if EVALUATION in standing else None
+        if hidden_error is not None:
+            standing.remove(EVALUATION)
+        beyond_limits = set[str]() if EVALUATION in standing else self.needing_evaluation(standing)
+        standing -= beyond_limits
+        lemmas = {lemma for name in standing for lemma in proved[name]}
+        beyond_bounds = self.bounds.void_claims(standing, encodings, lemmas)
+        return VoidProofs(hidden_error, beyond_limits, beyond_bounds, standing - beyond_bounds)
+
     def withdraw(
         self, proofs: k_induction.Proofs, encodings: Sequence[Encoding]
     ) -> k_induction.Proofs:
-        """Replace the proofs that may overlook a step, with a counterexample if one is found."""
-        return self.bounds.withdraw(self._withdraw_beyond_limits(proofs), encodings)
-
-    def _withdraw_beyond_limits(self, proofs: k_induction.Proofs) -> k_induction.Proofs:
-        proofs = [
-            (goal, self.order.hidden_error or proof)
-            if goal.name == EVALUATION and isinstance(proof, Proved)
-            else (goal, proof)
-            for goal, proof in proofs
-        ]
-        proved = [goal.name for goal, proof in proofs if isinstance(proof, Proved)]
-        if not proved or EVALUATION in proved or not (void := self.needing_evaluation(proved)):
+        """Replace the `void_proofs` by `Unknown`, or by a counterexample if one is found."""
+        proved = {name: proof.lemmas for name, proof in k_induction.proved_goals(proofs).items()}
+        if not proved:
             return proofs
-        proved = [name for name in proved if name in void]
-        unknown = Unknown(Reason.UNKNOWN, f"`{EVALUATION}` is not proved, so {self._describe()}")
-        withdrawn = dict.fromkeys(proved, unknown) | dict(self._counterexamples(proved))
+        void = self.void_proofs(proved, encodings)
+        advice = f"`--property {EVALUATION}` shows why; correct the bound, or add a lemma"
+        unknown = Unknown(Reason.INDUCTION, f"{self.bounds.describe()}: {advice}")
+        withdrawn: dict[str, k_induction.ProofResult] = dict.fromkeys(void.beyond_bounds, unknown)
+        if void.hidden_error is not None:
+            withdrawn[EVALUATION] = void.hidden_error
+        if names := [name for name in proved if name in void.beyond_limits]:
+            why = f"`{EVALUATION}` is not proved, so {self._describe()}"
+            withdrawn.update(dict.fromkeys(names, Unknown(Reason.UNKNOWN, why)))
+            withdrawn.update(self._counterexamples(names))
         return [(goal, withdrawn.get(goal.name, proof)) for goal, proof in proofs]
 
     def _describe(self) -> str:

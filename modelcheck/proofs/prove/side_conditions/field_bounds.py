@@ -2,7 +2,7 @@
 
 Every encoding takes the pre-state to be within the types of the fields, but CPython reads no bound.
 So an induction covers a run only up to its first *overflow*, a step that leaves those types.  A
-proof of `evaluation` shows that there is none.  Without one, `EncodingLimits` and the gate ask
+proof of `evaluation` shows that there is none.  Without one, `EncodingLimits` and a recheck ask
 `FieldBounds` which proved claims *stand*, and which are *void*: they may be false after an
 overflow, and become inconclusive.  It tries in turn:
 
@@ -43,15 +43,13 @@ from modelcheck.proofs.every_size.encoding.verification_conditions import Verifi
 from modelcheck.proofs.every_size.parameters.symbolic_parameters import is_first_order
 from modelcheck.proofs.every_size.proof_form.loop_elimination import distinct_forms
 from modelcheck.proofs.one_size.encoding.transition_system import SymbolicSystem
-from modelcheck.proofs.one_size.induction.k_induction import EVALUATION, Proofs, Proved
+from modelcheck.proofs.one_size.induction.k_induction import EVALUATION
 from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, add_lemmas
 from modelcheck.proofs.prove.preparation.parameterized_encoding import EncodingChoices
 from modelcheck.proofs.prove.preparation.smt_encoding import can_enumerate
 from modelcheck.proofs.prove.side_conditions import overflows, side_proofs
 from modelcheck.proofs.prove.side_conditions.bounds_houdini import Blame, BoundsHoudini
 from modelcheck.proofs.smt.cancellation import time_share
-from modelcheck.proofs.smt.solver import Unknown
-from modelcheck.results.verdict import Reason
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, SpecError
 
@@ -109,15 +107,6 @@ class FieldBounds:
             standing = self._prove_again(pending)
             self._stands |= {name: name in standing for name in pending}
         return {name for name in names if not self._stands[name]}
-
-    def withdraw(self, proofs: Proofs, encodings: Sequence[Encoding]) -> Proofs:
-        """Return `proofs` with `Unknown` in place of those of the `void_claims`."""
-        proved = {goal.name: proof for goal, proof in proofs if isinstance(proof, Proved)}
-        lemmas = {name for proof in proved.values() for name in proof.lemmas}
-        void = self.void_claims(proved, encodings, lemmas)
-        advice = f"`--property {EVALUATION}` shows why; correct the bound, or add a lemma"
-        unknown = Unknown(Reason.INDUCTION, f"{self.describe()}: {advice}")
-        return [(goal, unknown if goal.name in void else proof) for goal, proof in proofs]
 
     def describe(self) -> str:
         """Return why claims are void."""

@@ -105,29 +105,8 @@ def _reprove(
     error_note = None
     try:
         with enforced(timeout_s), translate_z3_errors():
-            # As `EncodingLimits.withdraw` does, but with names in place of proofs.
-            lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
-            goals = [*names, EVALUATION] if lacks_evaluation else names
-            (proved, undecided, axioms, *_), formulas = _prove_claims(
-                spec, goals, deadline, for_all
-            )
-            lemmas, proved = proved - {*goals, EVALUATION}, proved & {*goals, EVALUATION}
-            if (
-                EVALUATION in goals
-                and EVALUATION not in proved
-                and restores_evaluation(limits.bounds)
-            ):
-                proved |= {EVALUATION}
-                undecided = {name: why for name, why in undecided.items() if name != EVALUATION}
-            if EVALUATION in proved and (hidden := limits.order.hidden_error) is not None:
-                proved -= {EVALUATION}
-                if hidden.reason is not Reason.UNKNOWN:
-                    undecided = {**undecided, EVALUATION: hidden.reason}
-            if EVALUATION not in proved:
-                proved -= (void := limits.needing_evaluation(proved))
-                if EVALUATION in undecided:
-                    undecided = {**undecided, **dict.fromkeys(void, undecided[EVALUATION])}
-            proved -= (void := limits.bounds.void_claims(proved, [formulas], lemmas))
+            result, formulas = _prove_standing(limits, names)
+        proved, undecided = result.proved, result.undecided
         if deadline.is_interrupted() or Reason.INTERRUPTED in undecided.values():
             raise KeyboardInterrupt
         if not proved.issuperset(names):
@@ -145,8 +124,27 @@ def _reprove(
     except CancelledError as error:
         return Reproof(frozenset(), dict.fromkeys(names, error.reason))
     undecided = {name: undecided[name] for name in names if name in undecided}
-    reasons = tuple((name, limits.bounds.describe()) for name in names if name in void)
-    return Reproof(proved & {*names}, undecided, axioms, reasons, error_note)
+    return result._replace(proved=proved & {*names}, undecided=undecided, error_note=error_note)
+
+
+def _prove_standing(limits: EncodingLimits, names: Sequence[str]) -> tuple[Reproof, Formulas]:
+    """Prove the claims, and `evaluation` if they need it; keep the proofs that overlook no step."""
+    lacks_evaluation = EVALUATION not in names and limits.needing_evaluation(names)
+    goals = [*names, EVALUATION] if lacks_evaluation else names
+    result, formulas = _prove_claims(limits.spec, goals, limits.deadline, limits.for_all)
+    lemmas = result.proved - {*goals, EVALUATION}
+    inductive, undecided = {*result.proved - lemmas}, {**result.undecided}
+    if EVALUATION in goals and EVALUATION not in inductive and restores_evaluation(limits.bounds):
+        inductive.add(EVALUATION)
+        undecided.pop(EVALUATION, None)
+
+    void = limits.void_proofs(dict.fromkeys(inductive, lemmas), [formulas])
+    if void.hidden_error is not None and void.hidden_error.reason is not Reason.UNKNOWN:
+        undecided[EVALUATION] = void.hidden_error.reason
+    if EVALUATION in undecided:
+        undecided.update(dict.fromkeys(void.beyond_limits, undecided[EVALUATION]))
+    why = tuple((name, limits.bounds.describe()) for name in names if name in void.beyond_bounds)
+    return Reproof(frozenset(void.standing), undecided, result.unchecked_axioms, why), formulas
 
 
 def restores_evaluation(bounds: FieldBounds) -> bool:
