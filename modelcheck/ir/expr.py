@@ -99,6 +99,18 @@ class Located(Memoisable):
     span: Span = field(default=NO_SPAN, kw_only=True, compare=False, repr=False)
 
 
+@frozen(slots=True)
+class MaybeImplicit(Located):
+    """A copy of a collection, which lowering also adds where the source has none."""
+
+    is_implicit: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether CPython may make no copy here, and read the operands lazily, as `enumerate` does.
+
+    Lowering must set it wherever that is so, or `checks/lazy_generators.py` misses those reads.
+    Like a span, it is no part of the node's value, nor of the digest.
+    """
+
+
 # --- Variables, records, Boolean logic, comparison and arithmetic.
 
 
@@ -387,7 +399,7 @@ class Index(Located):
 
 
 @frozen(slots=True)
-class Slice(Located):
+class Slice(MaybeImplicit):
     """`operand[start:stop]` of a list, with the bounds clamped as in Python."""
 
     operand: Expr
@@ -482,7 +494,7 @@ class Sorted(Located):
 
 
 @frozen(slots=True)
-class Reversed(Located):
+class Reversed(MaybeImplicit):
     """`reversed(operand)` of a list."""
 
     operand: Expr
@@ -490,7 +502,7 @@ class Reversed(Located):
 
 
 @frozen(slots=True)
-class Convert(Located):
+class Convert(MaybeImplicit):
     """`set(x)`, `frozenset(x)`, `list(x)`, `dict(x)`, `Map(x)`, `Counter(x)`, `x.copy()`."""
 
     operand: Expr
@@ -562,7 +574,7 @@ class ListComprehension(Located):
 
 
 @frozen(slots=True)
-class MapComprehension(Located):
+class MapComprehension(MaybeImplicit):
     """A dict comprehension; for duplicate keys the last value wins."""
 
     key: Expr

@@ -39,6 +39,7 @@ _SIMPLE_STATEMENTS: frozenset[type] = frozenset({Assign, CallStmt, Require, Retu
 _LEAF_FIELDS = frozenset(
     {"type", "span", "name", "names", "targets", "function", "of", "op", "old", "unpack", "why"}
     | {"action", "asserted", "descending", "extremum", "given_in", "in_place", "quantifier"}
+    | {"is_implicit"}
 )
 """Names of fields that never hold nodes, in any node class."""
 

@@ -220,14 +220,18 @@ def _late_reads(
 
 
 def _without_implicit_copy(items: Expr) -> Expr:
-    """Strip the lists that lowering has made.  A call such as `list(...)` has a span of its own."""
-    while isinstance(items, ex.Convert | ex.Slice) and items.operand.span == items.span:
+    """Strip the lists that lowering has made.  A call such as `list(...)` stays."""
+    while isinstance(items, ex.Convert | ex.Slice) and items.is_implicit:
         items = items.operand
     return items
 
 
 def _chained(items: Expr, call: Span) -> list[Expr]:
-    """Return the operands of `chain`, or else `items`.  A `+` has a span of its own, and copies."""
+    """Return the operands of `chain`, or else `items`.  A `+` has a span of its own, and copies.
+
+    The `+` in `chain.from_iterable(xs + ys)` has the generator's span too.  That is safe, and
+    decides which engine such a spec gets, so `is_implicit` does not replace this test.
+    """
     if isinstance(items, ex.Concat) and items.span == call:
         return [*_chained(items.left, call), items.right]
     return [items]
@@ -392,12 +396,12 @@ def _consumed_generators(value: Expr) -> Iterator[ex.ListComprehension]:
             yield from _consumed_generators(right)
         case ex.SetBinary(ex.SetOp.UNION | ex.SetOp.DIFFERENCE, _, operand) | ex.Slice(operand):
             yield from _consumed_generators(operand)
-        # An explicit call such as `list(...)` has a span of its own, and exhausts its argument.
-        case ex.Convert(operand) | ex.Reversed(operand) if operand.span == value.span:
+        # An explicit call such as `list(...)` exhausts its argument.
+        case ex.Convert(operand, is_implicit=True) | ex.Reversed(operand, is_implicit=True):
             yield from _consumed_generators(operand)
         case ex.Merge(
-            _, ex.MapComprehension(generators=(ex.Generator(iterable=pairs),)) as entries
-        ) if pairs.span == entries.span:
+            _, ex.MapComprehension(generators=(ex.Generator(iterable=pairs),), is_implicit=True)
+        ):
             yield from _consumed_generators(pairs)
         case _:
             pass

@@ -75,7 +75,9 @@ class _Marker:
             case Field() | st.FieldPlace() | st.LocalPlace() if self._is_chosen(node):
                 return _marked(node)
             case ex.FieldRead() | ex.Local() if self._is_chosen(node):
-                return ex.Convert(_marked(node), cast("MapType", node.type), span=node.span)
+                return ex.Convert(
+                    _marked(node), cast("MapType", node.type), span=node.span, is_implicit=True
+                )
             case ex.Keys(table) | ex.MapValues(table) | ex.Items(table):
                 return replace(node, operand=self._with_order(table))
             case ex.Removed(table, key):

@@ -294,6 +294,11 @@ def test_a_harmless_write_keeps_its_released_digest(name, write):
     assert module_digest(load(body, write).module).startswith(digest)
 
 
+def test_a_fused_loop_over_a_starred_copy_keeps_its_digest(write):
+    body = f"for x in (n for n in [*self.xs] if n):\n{STORE.format(1)}"
+    assert module_digest(load(body, write).module).startswith("811daf061879")
+
+
 @pytest.mark.parametrize(
     "body",
     [

@@ -58,11 +58,13 @@ SPELLING_FIELDS = {
     "StatePredicate": {"is_branch_test"},
     "For": {"has_inline_generator"},
     "ListComprehension": {"operands"},
+    "MaybeImplicit": {"is_implicit"},
+    **{name: {"is_implicit"} for name in ("Convert", "Slice", "Reversed", "MapComprehension")},
 }
 """How a node was written.  A tag's effect is the filter in a parameter's domain, which the digest
 covers, and a declared count only lets a proof assume it.  An `if` in a formula has the truth value
-of its two implications.  A generator's origin only decides whether its loop is fused or refused.
-Released stores have none of these."""
+of its two implications.  A generator's origin only decides whether its loop is fused or refused,
+and so does that of a copy.  Released stores have none of these."""
 
 EMPTY = Module(
     name="Empty",

@@ -82,7 +82,9 @@ def as_list(items: Expr) -> Expr:
     """Convert an iterable to a list, unless it is a sequence already."""
     if isinstance(items.type, ty.ListType):
         return items
-    return ex.Convert(items, ty.ListType(element_type(items.type)), span=items.span)
+    return ex.Convert(
+        items, ty.ListType(element_type(items.type)), span=items.span, is_implicit=True
+    )
 
 
 def item_at(items: Expr, index: Expr) -> Expr:
@@ -91,7 +93,9 @@ def item_at(items: Expr, index: Expr) -> Expr:
 
 def sublist(items: Expr, start: Expr | None, stop: Expr | None) -> Expr:
     """Build the list `items[start:stop]`."""
-    return ex.Slice(items, start, stop, ty.ListType(element_type(items.type)), span=items.span)
+    return ex.Slice(
+        items, start, stop, ty.ListType(element_type(items.type)), span=items.span, is_implicit=True
+    )
 
 
 def first_items(items: Expr, count: Expr, span: Span) -> Expr:

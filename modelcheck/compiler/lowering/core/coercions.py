@@ -102,7 +102,9 @@ def adapt_tuples(value: Expr, other: Type, scope: Scope, *, is_read: bool = Fals
         is_fresh = isinstance(value, ex.SetLiteral | ex.ListLiteral) or not ty.is_mutable(type_)
         if element is not item and (is_read or is_fresh):
             items = iterator(element, [clause], value.span)
-            adapted = ex.Convert(items, replace(type_, element=element.type), span=value.span)
+            adapted = ex.Convert(
+                items, replace(type_, element=element.type), span=value.span, is_implicit=True
+            )
     is_used = adapted is not value and scope.context.releases.uses(Fallback.CONVERSIONS)
     return adapted if is_used else value
 

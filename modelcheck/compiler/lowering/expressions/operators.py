@@ -466,7 +466,8 @@ def _keys_as_sets(left: Expr, right: Expr) -> tuple[Expr, Expr]:
     if not are_sets or not any(isinstance(side, ex.Keys) for side in sides):
         return sides
     left, right = (
-        ex.Convert(side, ty.SetType(element_type(side.type)), span=side.span) for side in sides
+        ex.Convert(side, ty.SetType(element_type(side.type)), span=side.span, is_implicit=True)
+        for side in sides
     )
     return left, right
 

@@ -80,20 +80,31 @@ def keep_last(items: Expr, type_: ListType) -> Expr:
         return items
     start = builders.integer(-type_.maxlen, items.span)
     # `items[-0:]` would keep everything, so a `maxlen` of 0 needs `items[0:0]`.
-    return ex.Slice(items, start, None if type_.maxlen else start, type_, span=items.span)
+    return ex.Slice(
+        items, start, None if type_.maxlen else start, type_, span=items.span, is_implicit=True
+    )
 
 
 def keep_first(items: Expr, type_: ListType) -> Expr:
     """Discard elements from the right, as a deque of the type does beyond its `maxlen`."""
     if type_.maxlen is None:
         return items
-    return ex.Slice(items, None, builders.integer(type_.maxlen, items.span), type_, span=items.span)
+    return ex.Slice(
+        items,
+        None,
+        builders.integer(type_.maxlen, items.span),
+        type_,
+        span=items.span,
+        is_implicit=True,
+    )
 
 
 def reverse(items: Expr, type_: ListType) -> Expr:
     """Build the sequence of `type_` with the elements of `items` in reverse order."""
-    backwards = ex.Reversed(items, IterableType(type_.element, ordered=True), span=items.span)
-    return ex.Convert(backwards, type_, span=items.span)
+    backwards = ex.Reversed(
+        items, IterableType(type_.element, ordered=True), span=items.span, is_implicit=True
+    )
+    return ex.Convert(backwards, type_, span=items.span, is_implicit=True)
 
 
 def lower_slice(operand: Expr, node: ast.Subscript, bounds: ast.Slice, scope: Scope) -> Expr:

@@ -127,7 +127,7 @@ def pairs_as_dict(pairs: Expr, scope: Scope) -> Expr:
         return pairs
     key, value = unpacked_items(narrowed, targets)
     type_ = MapType(key.type, value.type)
-    return MapComprehension(key, value, (generator,), type_, span=pairs.span)
+    return MapComprehension(key, value, (generator,), type_, span=pairs.span, is_implicit=True)
 
 
 def _items(value: Expr) -> tuple[Expr, ...]:

@@ -271,6 +271,15 @@ def _min_max_of_one_class(
     return unions.first_case(tests[:-1], results)
 
 
+def _copy(items: Expr, type_: ty.SetType | ty.ListType | ty.MapType, span: Span) -> Expr:
+    """Build a call such as `list(items)`.
+
+    A generated call, as for `[*items]`, stands in the place of its argument.  It does copy, but
+    counts as implicit: that is safe, and decides which loops are fused, and so released digests.
+    """
+    return ex.Convert(items, type_, span=span, is_implicit=span == items.span)
+
+
 def _set_constructor_lowering(*, frozen: bool) -> CallLowering:
     def lower(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
         usage = f"{'frozenset' if frozen else 'set'}(xs)"
@@ -281,7 +290,7 @@ def _set_constructor_lowering(*, frozen: bool) -> CallLowering:
             return ex.SetLiteral((), ty.SetType(element, frozen=frozen), span=span)
         items = comprehensions.lower_iterable(operands[0], scope)
         collection_literals.check_hashable(element_type(items.type), "a member of a set", items)
-        return ex.Convert(items, ty.SetType(element_type(items.type), frozen=frozen), span=span)
+        return _copy(items, ty.SetType(element_type(items.type), frozen=frozen), span)
 
     return lower
 
@@ -293,7 +302,7 @@ def _lower_list_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
         element = collection_literals.expected_element(expected, ty.ListType) or ty.NEVER
         return ex.ListLiteral((), ty.ListType(element), span=span)
     items = comprehensions.lower_iterable(operands[0], scope)
-    return ex.Convert(items, ty.ListType(element_type(items.type)), span=span)
+    return _copy(items, ty.ListType(element_type(items.type)), span)
 
 
 def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -307,7 +316,7 @@ def _lower_tuple_call(node: ast.Call, scope: Scope, expected: Type | None) -> Ex
     type_ = ty.ListType(element_type(items.type), kind=ty.ListKind.TUPLE)
     if isinstance(element_type(items.type), ty.TupleType):
         raise signature_error(node, scope, "tuple(xs), with immutable elements")
-    return ex.Convert(items, type_, span=scope.span(node))
+    return _copy(items, type_, scope.span(node))
 
 
 def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Expr:
@@ -325,7 +334,7 @@ def _lower_dict_call(node: ast.Call, scope: Scope, expected: Type | None) -> Exp
         return ex.MapLiteral((), type_, span=span)
     items = dispatch.lower_expr(operands[0], scope, hint)
     if isinstance(items.type, ty.MapType):
-        return ex.Convert(items, ty.MapType(items.type.key, items.type.value), span=span)
+        return _copy(items, ty.MapType(items.type.key, items.type.value), span)
     types = item_types(element_type(items.type)) or ()
     if len(types) != 2 or isinstance(items.type, ty.BagType):  # noqa: PLR2004  # pairs
         if items.type == ty.NONE:  # A skipped statement may be the one that stores a dict.
@@ -347,7 +356,7 @@ def _lower_ordered_dict_call(node: ast.Call, scope: Scope, expected: Type | None
         raise signature_error(node, scope, "OrderedDict(x), with a dict or pairs")
     scope.context.has_ordered_dicts = True
     type_ = ty.MapType(table.type.key, table.type.value, is_ordered=True)
-    return ex.Convert(table, type_, span=table.span)
+    return ex.Convert(table, type_, span=table.span, is_implicit=True)
 
 
 def _counts_as_elements(node: ast.Call) -> ast.Call:

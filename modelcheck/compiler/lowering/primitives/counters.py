@@ -116,7 +116,9 @@ def _lower_update(receiver: Expr, type_: BagType, node: ast.Call, scope: Scope) 
         raise signature_error(node, scope, "bag.update(xs), with an iterable of elements")
     if not isinstance(items.type, BagType):
         items = lower_iterable(argument, scope)
-        items = ex.Convert(items, BagType(element_type(items.type)), span=items.span)
+        items = ex.Convert(
+            items, BagType(element_type(items.type)), span=items.span, is_implicit=True
+        )
     dispatch.check_type(items, BagType(type_.element))
     return ex.BagBinary(ex.BagOp.UPDATE, receiver, items, type_, span=scope.span(node))
 

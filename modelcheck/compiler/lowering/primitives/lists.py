@@ -86,7 +86,7 @@ def _lower_extend(receiver: Expr, type_: ListType, node: ast.Call, scope: Scope)
 def lower_elements(node: ast.expr, type_: ListType, scope: Scope) -> Expr:
     """Lower an iterable as a list of elements that a sequence of `type_` can hold."""
     items = lower_iterable(node, scope)
-    added = ex.Convert(items, ListType(element_type(items.type)), span=items.span)
+    added = ex.Convert(items, ListType(element_type(items.type)), span=items.span, is_implicit=True)
     return dispatch.check_type(added, ListType(type_.element))
 
 
