@@ -21,7 +21,12 @@ from modelcheck.loader.errors.classes import ComponentNotInstantiated
 from modelcheck.loader.spec_file import LoadedFile
 from modelcheck.loader.syntax.component_arguments import as_factory, selects_claims
 from modelcheck.loader.syntax.leading_guards import MethodSite, names_in
-from modelcheck.loader.syntax.traversal import named_assignments, of_type, without_subscript
+from modelcheck.loader.syntax.traversal import (
+    named_assignments,
+    of_type,
+    substitute_names,
+    without_subscript,
+)
 
 SELF: Final = "<self>"
 """A name for the instance that no default can mention."""
@@ -29,23 +34,17 @@ SELF: Final = "<self>"
 
 def default_assignment(name: str, owner: type, default: ast.expr) -> ast.Assign:
     """Return `self.name = default`, for an expression in the body of the class `owner`."""
-    value = _ClassScope(owner, names_in(default) & vars(owner).keys()).visit(deepcopy(default))
+    in_class = names_in(default) & vars(owner).keys()
+
+    def qualified(name: ast.Name) -> ast.expr:
+        if name.id not in in_class:
+            return name
+        cls = ast.Name(owner.__name__, ast.Load())
+        return ast.copy_location(ast.Attribute(cls, name.id, name.ctx), name)
+
+    value = substitute_names(deepcopy(default), qualified)
     target = ast.Attribute(ast.Name(SELF, ast.Load()), name, ast.Store())
     return ast.fix_missing_locations(ast.copy_location(ast.Assign([target], value), default))
-
-
-class _ClassScope(ast.NodeTransformer):
-    """Qualifies the names that a class body defines with the class."""
-
-    def __init__(self, cls: type, names: set[str]) -> None:
-        self.cls = cls
-        self.names = names
-
-    def visit_Name(self, node: ast.Name) -> ast.expr:
-        if node.id not in self.names:
-            return node
-        owner = ast.Name(self.cls.__name__, ast.Load())
-        return ast.copy_location(ast.Attribute(owner, node.id, node.ctx), node)
 
 
 def default_stores(cls: type, loaded: LoadedFile) -> dict[str, classes.Store]:

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Final, TypeVar, cast
 
-from modelcheck.loader.syntax.traversal import walk
+from modelcheck.loader.syntax.traversal import substitute, walk
 
 _Code = TypeVar("_Code", ast.FunctionDef, ast.Module)
 
@@ -34,7 +34,7 @@ def inline_iterators(
     while found := next(_candidates(result, namespace, is_extended=is_extended), None):
         block, assignment, use = found
         block.remove(assignment)
-        _Replacer(use, assignment.value).visit(result)
+        substitute(result, {use: assignment.value})
     return result
 
 
@@ -127,11 +127,3 @@ def _leading_operands(node: ast.AST) -> list[ast.expr]:
             return [value]
         case _:
             return []
-
-
-class _Replacer(ast.NodeTransformer):
-    def __init__(self, use: ast.Name, value: ast.expr) -> None:
-        self.use, self.value = use, value
-
-    def visit_Name(self, node: ast.Name) -> ast.expr:
-        return self.value if node is self.use else node

@@ -13,7 +13,7 @@ from copy import deepcopy
 from dataclasses import replace
 from functools import lru_cache
 from types import FunctionType, ModuleType
-from typing import Final, cast
+from typing import Final
 
 from modelcheck.ir.claims import ROLES
 from modelcheck.ir.collection_methods import LIST_FUNCTIONS, MUTATING_METHODS
@@ -24,6 +24,7 @@ from modelcheck.loader.syntax.traversal import (
     child_nodes,
     module_classes,
     of_type,
+    substitute_names,
     walk,
 )
 from modelcheck.source.frozen import frozen
@@ -551,14 +552,4 @@ def _substitute(node: ast.expr, values: Mapping[str, ast.expr]) -> ast.expr | No
     bound |= {child.id for child in of_type(inner, ast.Name) if isinstance(child.ctx, ast.Store)}
     if not bound.isdisjoint(used.union(*(names_in(values[name]) for name in used))):
         return None
-    return cast(
-        "ast.expr", _Substituter({name: values[name] for name in used}).visit(deepcopy(node))
-    )
-
-
-class _Substituter(ast.NodeTransformer):
-    def __init__(self, values: Mapping[str, ast.expr]) -> None:
-        self.values = values
-
-    def visit_Name(self, node: ast.Name) -> ast.expr:
-        return self.values.get(node.id, node)
+    return substitute_names(deepcopy(node), lambda name: values.get(name.id, name))

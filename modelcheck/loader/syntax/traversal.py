@@ -1,12 +1,12 @@
-"""AST traversal: all nodes, child nodes and module-level statements."""
+"""AST traversal: all nodes, child nodes and module-level statements; and substitution."""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from functools import cache, lru_cache
-from typing import Any, Final, TypeGuard, TypeVar
+from typing import Any, Final, TypeGuard, TypeVar, cast
 
 from modelcheck.lang.order import class_of
 
@@ -152,6 +152,36 @@ def renamed(tree: _N, names: Mapping[str, str]) -> _N:
             case _:
                 pass
     return result
+
+
+def substitute(root: ast.AST, replacements: Mapping[Any, ast.AST | Sequence[ast.stmt]]) -> None:
+    """Replace nodes below `root`, in place; a replacement may contain the node that it replaces."""
+    for parent in walk(root) if replacements else ():
+        for name, child in ast.iter_fields(parent):
+            if isinstance(child, list):
+                items: list[ast.AST] = []
+                for old in cast("list[ast.AST]", child):
+                    new = replacements.get(old, old)  # a statement may become any number of them
+                    items += new if isinstance(new, list) else [cast("ast.AST", new)]
+                child[:] = items
+            elif isinstance(child, ast.AST) and child in replacements:
+                setattr(parent, name, replacements[child])
+
+
+def substitute_names(tree: _N, replacement: Callable[[ast.Name], ast.AST]) -> _N:
+    """Put `replacement(name)` for each `Name`, bound or free, in place; return the new root.
+
+    A replacement is neither copied nor visited, and nothing keeps its names from being captured.
+    """
+    return _NameSubstituter(replacement).visit(tree)
+
+
+class _NameSubstituter(ast.NodeTransformer):
+    def __init__(self, replacement: Callable[[ast.Name], ast.AST]) -> None:
+        self._replacement = replacement
+
+    def visit_Name(self, node: ast.Name) -> ast.AST:
+        return self._replacement(node)
 
 
 def named_assignments(

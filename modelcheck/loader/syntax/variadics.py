@@ -16,6 +16,7 @@ from modelcheck.loader.syntax.traversal import (
     is_name,
     located,
     of_type,
+    substitute,
     walk,
 )
 
@@ -157,12 +158,7 @@ def _display(values: Mapping[str, ast.expr]) -> ast.Dict:
 
 def _replace(code: ast.AST, replacements: Mapping[ast.AST, ast.expr]) -> None:
     """Replace nodes in place, and spread the displays that calls then unpack."""
-
-    class Replacer(ast.NodeTransformer):
-        def visit(self, node: ast.AST) -> ast.AST:
-            return replacements.get(node) or self.generic_visit(node)
-
-    Replacer().visit(code)
+    substitute(code, replacements)
     inserted = {*replacements.values()}
     for call in of_type(walk(code), ast.Call):
         if not inserted.isdisjoint(walk(call)):

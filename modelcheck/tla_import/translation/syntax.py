@@ -19,8 +19,11 @@ import keyword
 import re
 import textwrap
 from collections.abc import Container, Iterable, Sequence
+from functools import partial
 from itertools import chain, count
 from typing import Final, TypeAlias
+
+from modelcheck.loader.syntax.traversal import substitute_names
 
 Argument: TypeAlias = "ast.expr | int | str | None"
 
@@ -39,15 +42,11 @@ BUILTINS: Final = frozenset({*dir(builtins), "self", "l", "I", "O"})
 """
 
 
-class _Substitution(ast.NodeTransformer):
-    def __init__(self, arguments: Sequence[Argument]) -> None:
-        self._arguments = arguments
-
-    def visit_Name(self, node: ast.Name) -> ast.expr:
-        if not re.fullmatch(r"_\d", node.id):
-            return node
-        argument = self._arguments[int(node.id[1])]
-        return argument if isinstance(argument, ast.expr) else constant(argument)
+def _argument_for(arguments: Sequence[Argument], node: ast.Name) -> ast.expr:
+    if not re.fullmatch(r"_\d", node.id):
+        return node
+    argument = arguments[int(node.id[1])]
+    return argument if isinstance(argument, ast.expr) else constant(argument)
 
 
 def expr(template: str, *arguments: Argument) -> ast.expr:
@@ -55,11 +54,13 @@ def expr(template: str, *arguments: Argument) -> ast.expr:
 
     An argument that is no tree becomes a constant: a `str` is a string literal, and is not parsed.
     """
-    return _Substitution(arguments).visit(ast.parse(template, mode="eval").body)
+    return substitute_names(
+        ast.parse(template, mode="eval").body, partial(_argument_for, arguments)
+    )
 
 
 def stmt(template: str, *arguments: Argument) -> ast.stmt:
-    return _Substitution(arguments).visit(ast.parse(template).body[0])
+    return substitute_names(ast.parse(template).body[0], partial(_argument_for, arguments))
 
 
 def constant(value: int | str | None) -> ast.expr:

@@ -42,6 +42,7 @@ from modelcheck.loader.syntax.traversal import (
     defaults,
     located,
     of_type,
+    substitute_names,
     walk,
 )
 from modelcheck.source.span import is_generated
@@ -201,7 +202,7 @@ def lower_reduce(node: ast.Call, scope: scopes.Scope) -> Expr:
             child.id = names.get(child.id, child.id)
         elif isinstance(child, ast.arg):
             child.arg = names[child.arg]
-    definition = cast("ast.FunctionDef", _Substituter({"STEP": step}).visit(template))
+    definition = cast("ast.FunctionDef", _with_values(template, {"STEP": step}))
     items = ast.List([ast.Starred(source, ast.Load())], ast.Load())
     call = located(ast.Call(node.func, [items, *start], []), node)
     result = lower_closure_call(definition, call, scope)
@@ -234,7 +235,7 @@ def lower_specialised_call(helper: Helper, node: ast.Call, scope: scopes.Scope) 
     definition.name = definition.name.replace(".", "_")
     definition.args.args = [arg for arg in definition.args.args if arg.arg not in functions]
     definition.args.defaults = []
-    definition.body = [_Substituter(functions).visit(statement) for statement in definition.body]
+    definition.body = [_with_values(statement, functions) for statement in definition.body]
     arguments = [arg for n, arg in enumerate(node.args) if n not in passed]
     return lower_closure_call(definition, located(ast.Call(node.func, arguments, []), node), scope)
 
@@ -254,8 +255,8 @@ def inline_predicate(
             ):
                 return None
             scope.context.releases.note_new_form()
-            substituter = _Substituter({name: located(ast.Lambda(signature, value), value)})
-            return [substituter.visit(deepcopy(following)) for following in rest]
+            function = located(ast.Lambda(signature, value), value)
+            return [_with_values(deepcopy(following), {name: function}) for following in rest]
         case _:
             return None
 
@@ -267,9 +268,5 @@ def _is_global_function(node: ast.expr, scope: scopes.Scope) -> bool:
     return is_global and isinstance(lookup_qualified(node, scope), kinds)
 
 
-class _Substituter(ast.NodeTransformer):
-    def __init__(self, values: dict[str, ast.expr]) -> None:
-        self.values = values
-
-    def visit_Name(self, node: ast.Name) -> ast.expr:
-        return deepcopy(self.values.get(node.id, node))
+def _with_values(statement: ast.stmt, values: dict[str, ast.expr]) -> ast.stmt:
+    return substitute_names(statement, lambda name: deepcopy(values.get(name.id, name)))

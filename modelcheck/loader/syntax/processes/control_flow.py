@@ -67,8 +67,8 @@ from modelcheck.loader.syntax.processes.generators import (
     lasting_closures,
     read_names,
 )
-from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
-from modelcheck.loader.syntax.traversal import bound_names, is_name, of_type, walk
+from modelcheck.loader.syntax.processes.templates import clone, edited
+from modelcheck.loader.syntax.traversal import bound_names, is_name, of_type, substitute, walk
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import is_generated, origin_of
 from modelcheck.tier_runtime.failed_guards import CodeLine, RaiseNote

@@ -26,8 +26,8 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Final, TypeVar
 
 from modelcheck.loader.syntax.processes.objects import Objects
-from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
-from modelcheck.loader.syntax.traversal import all_names, child_nodes, of_type, walk
+from modelcheck.loader.syntax.processes.templates import clone, edited
+from modelcheck.loader.syntax.traversal import all_names, child_nodes, of_type, substitute, walk
 
 _N = TypeVar("_N", bound=ast.AST)
 

@@ -47,7 +47,7 @@ from modelcheck.loader.syntax.processes.context import (
 from modelcheck.loader.syntax.processes.exceptions import is_caught
 from modelcheck.loader.syntax.processes.generators import Function, free_names, has_yield, own_nodes
 from modelcheck.loader.syntax.processes.hoisting import Hoister, is_text
-from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
+from modelcheck.loader.syntax.processes.templates import clone, edited
 from modelcheck.loader.syntax.traversal import (
     all_names,
     bound_names,
@@ -55,6 +55,7 @@ from modelcheck.loader.syntax.traversal import (
     is_name,
     of_type,
     scope_blocks,
+    substitute,
     walk,
 )
 from modelcheck.loader.syntax.variadics import is_only_read, spread

@@ -46,13 +46,14 @@ from modelcheck.loader.syntax.processes.context import Flattener, Scope
 from modelcheck.loader.syntax.processes.generators import free_names, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
 from modelcheck.loader.syntax.processes.objects import Objects, Sources
-from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
+from modelcheck.loader.syntax.processes.templates import clone, edited
 from modelcheck.loader.syntax.traversal import (
     attribute_chain,
     bound_names,
     child_nodes,
     is_name,
     of_type,
+    substitute,
     unqualified_name,
     walk,
     without_subscript,

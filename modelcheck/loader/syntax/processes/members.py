@@ -45,11 +45,12 @@ from modelcheck.loader.errors.processes import InvalidLabel
 from modelcheck.loader.syntax.processes import control_flow as flow
 from modelcheck.loader.syntax.processes import generators, nested_functions
 from modelcheck.loader.syntax.processes.steps import StepEmitter
-from modelcheck.loader.syntax.processes.templates import clone, edited, literal, substitute
+from modelcheck.loader.syntax.processes.templates import clone, edited, literal
 from modelcheck.loader.syntax.traversal import (
     all_names,
     bound_names,
     of_type,
+    substitute,
     unqualified_name,
     walk,
 )

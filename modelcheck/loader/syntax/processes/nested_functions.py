@@ -29,13 +29,14 @@ from modelcheck.loader.syntax.processes.calls import Callee
 from modelcheck.loader.syntax.processes.context import Flattener
 from modelcheck.loader.syntax.processes.generators import Function, free_names, own_nodes
 from modelcheck.loader.syntax.processes.hoisting import eager_nodes
-from modelcheck.loader.syntax.processes.templates import clone, substitute
+from modelcheck.loader.syntax.processes.templates import clone
 from modelcheck.loader.syntax.traversal import (
     bound_names,
     defaults,
     is_name,
     of_type,
     scope_blocks,
+    substitute,
     unqualified_name,
     walk,
 )

@@ -42,7 +42,7 @@ from modelcheck.loader.syntax import base_classes
 from modelcheck.loader.syntax.base_classes import Binding, ImportRef, ModuleLocation, OpaqueModule
 from modelcheck.loader.syntax.parser import parse, read_source
 from modelcheck.loader.syntax.processes.generators import CAPTURES, Class, free_names
-from modelcheck.loader.syntax.processes.templates import SourceModule, clone, substitute
+from modelcheck.loader.syntax.processes.templates import SourceModule, clone
 from modelcheck.loader.syntax.traversal import (
     CACHED_MODULES,
     all_names,
@@ -50,6 +50,7 @@ from modelcheck.loader.syntax.traversal import (
     child_nodes,
     module_classes,
     of_type,
+    substitute,
     walk,
     without_subscript,
 )

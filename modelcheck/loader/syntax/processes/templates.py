@@ -23,7 +23,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
@@ -33,7 +33,7 @@ from modelcheck import lang
 from modelcheck.loader.errors.processes import ProcessDiagnostic, UnsupportedInProcess
 from modelcheck.loader.syntax.base_classes import module_symbols, statement_names
 from modelcheck.loader.syntax.language_imports import find_api_imports
-from modelcheck.loader.syntax.traversal import bound_names, of_type, walk
+from modelcheck.loader.syntax.traversal import bound_names, of_type, substitute_names, walk
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 from modelcheck.source.quoting import with_original_names
 from modelcheck.source.span import GENERATED_COLUMN, HasLocation, SourceFile
@@ -79,20 +79,6 @@ def edited(node: _N, **fields: object) -> _N:
     copy = cast("_N", ast.AST.__new__(type(node)))  # pyright: ignore[reportUnnecessaryCast]
     vars(copy).update(vars(node), **fields)
     return copy
-
-
-def substitute(root: ast.AST, replacements: Mapping[Any, ast.AST | Sequence[ast.stmt]]) -> None:
-    """Replace nodes below `root`, in place; a replacement may contain the node that it replaces."""
-    for parent in walk(root) if replacements else ():
-        for name, child in ast.iter_fields(parent):
-            if isinstance(child, list):
-                items: list[ast.AST] = []
-                for old in cast("list[ast.AST]", child):
-                    new = replacements.get(old, old)  # a statement may become any number of them
-                    items += new if isinstance(new, list) else [cast("ast.AST", new)]
-                child[:] = items
-            elif isinstance(child, ast.AST) and child in replacements:
-                setattr(parent, name, replacements[child])
 
 
 def literal(value: object) -> str:
@@ -155,7 +141,12 @@ class SourceModule:
         """
         tree = ast.parse(re.sub(r"\$(\w+)", lambda match: self._resolve(match[1]), template))
         self.place(tree, line)
-        return _PartInserter(parts).visit(tree).body if parts else tree.body
+        by_name = {f"__part{index}": part for index, part in enumerate(parts)}
+
+        def part_for(name: ast.Name) -> ast.AST:
+            return clone(by_name[name.id]) if name.id in by_name else name
+
+        return substitute_names(tree, part_for).body if parts else tree.body
 
     def place(self, tree: ast.AST, line: int) -> None:
         """Move each node to a position of its own on `line`, beyond the text."""
@@ -200,13 +191,3 @@ class SourceModule:
             # it neither replaces ours by theirs, nor theirs by ours.
             self._imports[name] = self.fresh(f"_{name}" if name in _LAYOUT_CLASSES else name)
         return self._imports[name]
-
-
-class _PartInserter(ast.NodeTransformer):
-    """Replaces the placeholders for `$0`, `$1` and so on by copies of the parts."""
-
-    def __init__(self, parts: Iterable[ast.AST]) -> None:
-        self.parts = {f"__part{index}": part for index, part in enumerate(parts)}
-
-    def visit_Name(self, node: ast.Name) -> ast.AST:
-        return clone(self.parts[node.id]) if node.id in self.parts else node

@@ -75,13 +75,14 @@ from modelcheck.loader.syntax.processes.exceptions import (
 )
 from modelcheck.loader.syntax.processes.generators import escapes, has_yield
 from modelcheck.loader.syntax.processes.hoisting import Hoister, eager_nodes
-from modelcheck.loader.syntax.processes.templates import clone, edited, substitute
+from modelcheck.loader.syntax.processes.templates import clone, edited
 from modelcheck.loader.syntax.traversal import (
     all_names,
     bound_names,
     is_name,
     of_type,
     returned_values,
+    substitute,
     walk,
 )
 from modelcheck.source.diagnostic import SpecError
