@@ -123,7 +123,8 @@ def bit_width(type_: Type) -> int:
 
 def set_bits(mask: int) -> list[int]:
     """Return the indexes of the bits that are set in a non-negative mask, in ascending order."""
-    return [index for index in range(mask.bit_length()) if mask >> index & 1]
+    # A shift for each index would take quadratic time, and a mask may have a bit for each sample.
+    return [index for index, digit in enumerate(reversed(f"{mask:b}")) if digit == "1"]
 
 
 # --- Storage types of the collections that a state holds as arrays with a capacity.

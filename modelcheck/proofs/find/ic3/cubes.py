@@ -27,6 +27,7 @@ from itertools import combinations, islice, product
 from typing import Final
 
 from modelcheck.ir import expr as ex
+from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.traversal import rename
 from modelcheck.proofs.find.ic3 import existentials, vocabulary
 from modelcheck.proofs.find.ic3.instances import Instance
@@ -40,7 +41,6 @@ from modelcheck.proofs.find.ic3.separation import (
     OpenLiteral,
     SampleTable,
     Separator,
-    set_bits,
 )
 from modelcheck.proofs.one_size.induction import k_induction
 from modelcheck.proofs.smt.solver import unwrap_or_cancel

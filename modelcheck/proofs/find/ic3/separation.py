@@ -32,6 +32,7 @@ from itertools import islice
 from operator import or_
 from typing import Final, NamedTuple, TypeAlias
 
+from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.values import Value
 from modelcheck.proofs.find.ic3.predicate_templates import Template
 from modelcheck.proofs.find.ic3.samples import BitSlice, Samples
@@ -247,8 +248,3 @@ class Separator:
     @cached_property
     def _every_atom(self) -> int:
         return (1 << len(self.atoms)) - 1
-
-
-def set_bits(mask: int) -> list[int]:
-    """Return the indexes of the bits that are set, lowest first."""
-    return [index for index, digit in enumerate(reversed(f"{mask:b}")) if digit == "1"]

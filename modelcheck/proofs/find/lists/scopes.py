@@ -35,6 +35,7 @@ from typing import Final, NamedTuple
 from modelcheck.compiler.lowering.core.builders import indexes, item_at
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
+from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.module import clause_expression
 from modelcheck.ir.traversal import children, free_variables, is_expr, walk
@@ -43,7 +44,6 @@ from modelcheck.ir.values import Atom, Value
 from modelcheck.limits import Deadline
 from modelcheck.passes.normal_form import normalise
 from modelcheck.proofs.find.ic3.samples import BitSlice, Varying
-from modelcheck.proofs.find.ic3.separation import set_bits
 from modelcheck.proofs.find.lists import clauses as cl
 from modelcheck.proofs.find.lists.clauses import Premise, loop, variables
 from modelcheck.proofs.find.lists.samples import ModelSamples

@@ -19,6 +19,7 @@ from functools import reduce
 from operator import getitem, or_
 from typing import Final, TypeAlias
 
+from modelcheck.ir.bit_width import set_bits
 from modelcheck.ir.types import Type
 from modelcheck.ir.values import Value
 from modelcheck.proofs.one_size.encoding.transition_system import SymbolicSystem, Variable
@@ -64,7 +65,9 @@ class DecisionDiagram:
         for depth, layer in reversed([*enumerate(self.layers)]):
             labels = sorted({label for node in layer for label, _ in node})
             tests = {x: z3.Bool(f"the label {depth}.{n}@{frame}") for n, x in enumerate(labels)}
-            clauses += (iff(tests[x], conj_all(atoms[n] for n in _set_bits(x))) for x in labels)
+            clauses += (
+                iff(tests[x], conj_all(atoms[n] for n in set_bits(x)[::-1])) for x in labels
+            )
             fails = {label: neg(test) for label, test in tests.items()}
             on_path = [z3.Bool(f"the node {depth}.{n}@{frame}") for n in range(len(layer))]
             for off_path, node in zip(map(neg, on_path), layer, strict=True):
@@ -122,12 +125,6 @@ def _has_value(system: SymbolicSystem, variable: Variable, number: int) -> Formu
         return iff(variable.current, bool(number))
     term = system.algebra.numbers.to_variable_sort(concrete(number), leaf.low, leaf.high)
     return equal(variable.current, term)
-
-
-def _set_bits(mask: int) -> Iterator[int]:
-    while mask:
-        yield (index := mask.bit_length() - 1)
-        mask ^= 1 << index
 
 
 def _greedy_order(rows: list[int], columns: Iterable[int]) -> Iterator[int]:
