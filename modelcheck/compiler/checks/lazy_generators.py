@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from enum import Enum
 from functools import partial
 from itertools import takewhile
 from typing import Final, NamedTuple
@@ -66,17 +67,22 @@ from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.simplify import FALSE
 from modelcheck.source.span import Span
 
-_ANY_KEY: Final = ex.Local("", INT)
-_LATER_INDEX: Final = ex.Local(" ", INT)
-"""Any index that exceeds the number of the loop's current iteration, which counts from 0."""
-_NONZERO_INDEX: Final = ex.Local("  ", INT)
-"""Any index but the first."""
-_LENGTH: Final = ex.Local("   ", INT)
-"""Stands for the length of a list, as a part of it that is distinct from all items."""
 _NEW_COLLECTIONS: Final = (
     *(ex.Range, ex.Domain, ex.Sorted, ex.Convert, ex.Slice, ex.Concat, ex.SetBinary),
     *(ex.SetLiteral, ex.ListComprehension, ex.SetComprehension),
 )
+
+
+class _Key(Enum):
+    """The keys of a late read that no expression names.  Each is a local that no code can bind."""
+
+    ANY = ex.Local("<any key>", INT)
+    LATER = ex.Local("<later index>", INT)
+    """Any index that exceeds the number of the loop's current iteration, which counts from 0."""
+    NONZERO = ex.Local("<nonzero index>", INT)
+    """Any index but the first."""
+    LENGTH = ex.Local("<length>", INT)
+    """Stands for the length of a list, as a part of it that is distinct from all items."""
 
 
 class LateRead(NamedTuple):
@@ -154,7 +160,9 @@ def rebinds_late_read(loop: For, call_graph: CallGraph) -> bool:
 def late_reads(loop: For, call_graph: CallGraph) -> list[LateRead]:
     """Return what CPython reads between the iterations, if the loop is over a generator."""
     items = _without_implicit_copy(loop.iterable)
-    return [*_late_reads(items, _LATER_INDEX, call_graph)] if is_generator_expression(items) else []
+    if not is_generator_expression(items):
+        return []
+    return [*_late_reads(items, _Key.LATER.value, call_graph)]
 
 
 def _changed(name: str, span: Span, loop: For) -> ChangedWhileIterated:
@@ -183,14 +191,14 @@ def _late_reads(
             # One clause yields at most once for each item, so it is never behind the loop.
             # Several may be, but they have taken the first item before they yield.
             if len(clauses) > 1:
-                key = _NONZERO_INDEX if key is _LATER_INDEX else _ANY_KEY
+                key = _Key.NONZERO.value if key is _Key.LATER.value else _Key.ANY.value
             for clause in clauses[:count]:
                 if isinstance(clause.iterable, ex.Keys | ex.Items):
                     key = ex.Local(clause.targets[0], INT)
                 for operand in _chained(clause.iterable, items.span):
                     for read in visit(operand, key, reads_items=True):
                         yield from _parts_read(read, clause, rest)
-                    key = _ANY_KEY
+                    key = _Key.ANY.value
             yield from map(LateRead, _free_places(_with_length_keys(rest), call_graph))
         case ex.Keys(operand) | ex.Items(operand):
             yield from visit(operand, key)
@@ -198,7 +206,7 @@ def _late_reads(
             yield from (*visit(then, key), *visit(otherwise, key))
         case ex.Reversed() | ex.MapValues() | ex.ListLiteral():
             for operand in filter(is_expr, children(items)):
-                yield from visit(operand, _ANY_KEY)
+                yield from visit(operand, _Key.ANY.value)
         case _ if place := as_place(items):
             yield LateRead(KeyPlace(place, key, NEVER), len(steps(place)))
         case _ if not isinstance(items, _NEW_COLLECTIONS) or (
@@ -212,14 +220,18 @@ def _late_reads(
 
 
 def _without_implicit_copy(items: Expr) -> Expr:
-    """Strip the lists that lowering has made.  A call such as `list(...)` has a span of its own."""
-    while isinstance(items, ex.Convert | ex.Slice) and items.operand.span == items.span:
+    """Strip the lists that lowering has made.  A call such as `list(...)` stays."""
+    while isinstance(items, ex.Convert | ex.Slice) and items.is_implicit:
         items = items.operand
     return items
 
 
 def _chained(items: Expr, call: Span) -> list[Expr]:
-    """Return the operands of `chain`, or else `items`.  A `+` has a span of its own, and copies."""
+    """Return the operands of `chain`, or else `items`.  A `+` has a span of its own, and copies.
+
+    The `+` in `chain.from_iterable(xs + ys)` has the generator's span too.  That is safe, and
+    decides which engine such a spec gets, so `is_implicit` does not replace this test.
+    """
     if isinstance(items, ex.Concat) and items.span == call:
         return [*_chained(items.left, call), items.right]
     return [items]
@@ -249,9 +261,9 @@ def _measured(node: Node) -> list[Expr]:
 
 
 def _with_length_keys(node: Node) -> Node:
-    """Replace each `len(xs)` of a list by `xs[_LENGTH]`."""
+    """Replace each `len(xs)` of a list by `xs[<length>]`."""
     if isinstance(node, ex.Size) and isinstance(node.operand.type, ListType):
-        node = ex.Index(node.operand, _LENGTH, INT)
+        node = ex.Index(node.operand, _Key.LENGTH.value, INT)
     return replace_children(node, _with_length_keys)
 
 
@@ -328,9 +340,10 @@ def _is_behind(write: Assign, written: KeyPlace, later: Expr, own: _OwnKey | Non
     is_first = isinstance(written.key, ex.Literal) and written.key.value == 0
     replaces_item = written is write.place and not write.in_place
     is_passed = {
-        _LATER_INDEX: is_own or is_first,
-        _NONZERO_INDEX: is_first and replaces_item,  # Inner clauses may still read the old item.
-        _LENGTH: True,
+        _Key.LATER.value: is_own or is_first,
+        # Inner clauses may still read the old item.
+        _Key.NONZERO.value: is_first and replaces_item,
+        _Key.LENGTH.value: True,
     }
     if later in is_passed:  # These say nothing about the keys of a dict.
         return is_passed[later] and not has_distinct_places(container)
@@ -383,12 +396,12 @@ def _consumed_generators(value: Expr) -> Iterator[ex.ListComprehension]:
             yield from _consumed_generators(right)
         case ex.SetBinary(ex.SetOp.UNION | ex.SetOp.DIFFERENCE, _, operand) | ex.Slice(operand):
             yield from _consumed_generators(operand)
-        # An explicit call such as `list(...)` has a span of its own, and exhausts its argument.
-        case ex.Convert(operand) | ex.Reversed(operand) if operand.span == value.span:
+        # An explicit call such as `list(...)` exhausts its argument.
+        case ex.Convert(operand, is_implicit=True) | ex.Reversed(operand, is_implicit=True):
             yield from _consumed_generators(operand)
         case ex.Merge(
-            _, ex.MapComprehension(generators=(ex.Generator(iterable=pairs),)) as entries
-        ) if pairs.span == entries.span:
+            _, ex.MapComprehension(generators=(ex.Generator(iterable=pairs),), is_implicit=True)
+        ):
             yield from _consumed_generators(pairs)
         case _:
             pass
