@@ -28,6 +28,9 @@ class VariadicTuple(tuple[_V_co, ...]):
     __slots__ = ()
 
 
+_Attributes = dict[str, object]
+
+
 class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
     """An immutable, hashable dict, for use in sets, keys and records."""
 
@@ -82,9 +85,9 @@ class Map(Mapping[_K, _V_co], Generic[_K, _V_co]):
             self._hash = hash(frozenset(self._items.items()))
         return self._hash
 
-    def __setstate__(self, state: tuple[dict[str, object] | None, dict[str, object]]) -> None:
+    def __setstate__(self, state: tuple[_Attributes | None, _Attributes] | _Attributes) -> None:
         """Restore a pickled map without its hash, which is valid in one process only."""
-        attributes, slots = state
+        attributes, slots = state if isinstance(state, tuple) else (state, {})
         for name, value in {**(attributes or {}), **slots, "_hash": None}.items():
             object.__setattr__(self, name, value)
 

@@ -9,6 +9,7 @@ import json
 import pickle
 import subprocess
 import sys
+from copy import copy
 from pathlib import Path
 from typing import get_args
 
@@ -75,3 +76,11 @@ def test_the_result_of_a_log_opens_in_a_new_process(name, text):
     script = "import pickle, sys; print(pickle.load(sys.stdin.buffer).report())"
     pickled = (FOLDER / f"{name}.pickle").read_bytes()
     assert text in subprocess.check_output([sys.executable, "-c", script], input=pickled).decode()
+
+
+def test_a_subclass_of_map_may_choose_its_own_state():
+    class Plain(Map):
+        def __getstate__(self):
+            return {"_items": dict(self), "_hash": None}
+
+    assert copy(Plain({1: 2})) == Map({1: 2})
