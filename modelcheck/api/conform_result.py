@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from importlib import import_module
 from typing import Literal, TypeAlias
 
 from modelcheck.api.old_pickles import register_old_names
@@ -11,7 +12,6 @@ from modelcheck.conformance.report import totals_text
 from modelcheck.formats import CONFORMANCE
 from modelcheck.lang.values import Map
 from modelcheck.report.terminal import RenderOptions
-from modelcheck.results import state_analysis  # noqa: F401  # Old pickles name it.
 from modelcheck.results.conformance import Conformance
 from modelcheck.runner.exit_status import worst_exit_code
 
@@ -132,4 +132,5 @@ def _render(results: Sequence[Conformance], form: str) -> str:
     return CONFORMANCE.join(parts, form, results[0].spec)
 
 
+import_module("modelcheck.results.state_analysis")  # Old pickles name it.
 register_old_names()

@@ -371,7 +371,7 @@ def _manifest_entries(job: Job, actual: comparison.ActualResult) -> dict[str, To
         return {"violated": {**comparison.violation_lengths(result)}}
     entries: dict[str, TomlValue] = {"result": comparison.result_kind(result).value}
     if result.is_clean_search_by_paths:
-        return entries | {CHECKED: [claim.name for claim in result.properties]}
+        return {**entries, CHECKED: [claim.name for claim in result.properties]}
     if not actual.is_reduced:
         entries["distinctStates"] = figures.distinct
         entries["totalStates"] = figures.generated

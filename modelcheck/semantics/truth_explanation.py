@@ -270,8 +270,11 @@ def _explain_quantifier(expr: ex.Quantified, env: Env) -> Explanation:
     iterable = expr.generators[0].iterable
     # In `all(xs)`, the variable and the body are not the user's, and have the span of `xs`.
     is_implicit = bool(iterable.span.line) and expr.body.span == iterable.span
-    comprehension = ex.ListComprehension | ex.SetComprehension
-    if is_implicit and isinstance(iterable, comprehension) and iterable.element.type == BOOL:
+    if (
+        is_implicit
+        and isinstance(iterable, ex.ListComprehension | ex.SetComprehension)
+        and iterable.element.type == BOOL
+    ):
         inlined = replace(expr, body=iterable.element, generators=iterable.generators)
         return _explain_quantifier(inlined, env)
 

@@ -149,6 +149,6 @@ def without_wrapper(contents: Contents, sorts: Collection[str]) -> Contents:
         case ((_, Atom(type_name, kind)), *rest) if (
             contents.kind in _ENVELOPES and type_name not in sorts
         ):
-            return Contents(kind, tuple(rest), ", ".join([kind, *_field_texts(rest)]))
+            return Contents(kind, tuple(rest), ", ".join([kind, *_field_texts(rest)]))  # pyright: ignore[reportArgumentType]
         case _:
             return contents

@@ -6,7 +6,7 @@ import ctypes
 import weakref
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from modelcheck.engines.native.abi.state_layout import WORD_BITS, Layout
 from modelcheck.engines.native.jit.compiler import Future, Kernel, load_function, load_objects
@@ -181,8 +181,8 @@ def _array(words: Sequence[int]) -> U64Array:
     return array
 
 
-def _address(function: object) -> int:
-    return ctypes.cast(function, ctypes.c_void_p).value or 0  # pyrefly: ignore[bad-argument-type]
+def _address(function: Any) -> int:  # noqa: ANN401  # a ctypes function
+    return ctypes.cast(function, ctypes.c_void_p).value or 0
 
 
 def _free(table: U64Array) -> None:

@@ -1,4 +1,4 @@
-"""Search a spec whose states are paths (`engines/python/paths/`), for violations only.
+"""Search asyncio code, or any spec whose states are paths (`engines/python/paths/`), for bugs.
 
 `search_paths` is the only way from such a spec to a result, since `TransitionSystem` refuses it.
 Its only `return` withdraws everything that would need an exhaustive search, so the only verdicts

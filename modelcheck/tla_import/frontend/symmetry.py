@@ -89,7 +89,7 @@ def _value(node: Node) -> Hashable:
     operands = map(_value, node.args)
     if node.op in _VARIADIC:
         return _VARIADIC[node.op](operands)
-    return _OPERATORS[node.op](*operands)
+    return _OPERATORS[node.op](*operands)  # pyright: ignore[reportArgumentType]
 
 
 def _permuted_set(node: Node) -> Node | None:

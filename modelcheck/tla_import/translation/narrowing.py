@@ -84,7 +84,7 @@ class _Narrowing:
         new: ast.AST
         match node:
             case [ast.stmt(), *_]:
-                return self.block(node, facts)
+                return self.block(node, facts)  # pyright: ignore[reportArgumentType]
             case list():
                 items: list[object] = node
                 return [self._visit(item, facts) for item in items]

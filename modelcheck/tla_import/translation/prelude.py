@@ -1,5 +1,7 @@
 """The helpers that an imported spec may need.  Those that it uses are copied into it."""
 
+# pyright: reportArgumentType=false
+
 from __future__ import annotations
 
 from collections.abc import Mapping

@@ -313,7 +313,7 @@ def sample_walks(
             walk = islice(random_walk(start, actions, random), 1 + length)
             state = next(walk)
             for _ in range(max(1, length)):
-                if steps == _STEPS or system.context.backtracks > _MAX_BACKTRACKS:  # pyright: ignore[reportUnnecessaryComparison]
+                if steps == _STEPS or system.context.backtracks > _MAX_BACKTRACKS:
                     return
                 steps += 1
                 after = next(walk, None)

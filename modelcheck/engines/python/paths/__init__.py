@@ -1,4 +1,4 @@
-"""States as paths, for specs whose states hold suspended code and so cannot be copied.
+"""States as paths, for asyncio and other suspended code, whose states cannot be copied.
 
 A state is the sequence of steps that leads to it, and each transition runs that whole sequence on a
 new instance, as in stateless model checking.

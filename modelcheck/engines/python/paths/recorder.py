@@ -107,7 +107,7 @@ class Recorder:
         try:
             yield
         finally:
-            if turn is not None:
+            if turn is not None:  # pyright: ignore[reportUnnecessaryComparison]
                 with optional_explanation(_SUBJECT):
                     turn = replace(turn, effects=self._effects())
                     self._turns.append(turn if task is None else self._with_end(turn, task))
