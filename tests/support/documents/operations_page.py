@@ -38,6 +38,8 @@ ENGINES: Final = {
 
 _WRAPPING: Final = {"TypedValue": -1, "SymbolicBool": -1, "_unwrap_partial": 0}
 """Wrapper calls, and the index of the argument that each wraps."""
+_BUILDERS: Final = {"_copy": "Convert"}
+"""The helpers that stand for the constructor of a node."""
 _TRIVIAL_NODES: Final = ("Generator", "Literal", "Local", "TupleOf")
 """Nodes too common to be worth listing."""
 
@@ -150,7 +152,7 @@ def _lowered_nodes(value: ast.expr, built_nodes: Mapping[str, tuple[str, ...]]) 
 
 def _constructed_nodes(tree: ast.AST) -> tuple[str, ...]:
     called = [each.func for each in ast.walk(tree) if isinstance(each, ast.Call)]
-    names = dict.fromkeys(each.id for each in called if isinstance(each, ast.Name))
+    names = dict.fromkeys(_BUILDERS.get(x.id, x.id) for x in called if isinstance(x, ast.Name))
     return tuple(name for name in names if name in NODES and name not in _TRIVIAL_NODES)
 
 
