@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 from modelcheck.cli.main import run
 from modelcheck.gate import runner
 from modelcheck.gate.job import Job
-from modelcheck.gate.summary_pages import render_summary_pages
+from modelcheck.gate.summary_pages import _is_current, render_summary_pages
 from modelcheck.manifests.discovery import discover
 from modelcheck.proofs.prove.stored import manifest_proofs
 from modelcheck.results.gate import GateRow
@@ -66,7 +66,9 @@ def _check_summary_page(runs: Iterable[tuple[Job, GateRow]]) -> None:
     ((page, text),) = render_summary_pages(manifest, runs)
     _, *sections = text.split("\n## ")
     committed = {section.strip() for section in page.read_text(encoding="utf-8").split("\n## ")}
-    if not sections or any(section.strip() not in committed for section in sections):
+    # A run of one spec omits the counts that only the page shows. The gate of the folder has them.
+    is_current = (any(_is_current(old, new.strip()) for old in committed) for new in sections)
+    if not (sections and all(is_current)):
         sys.exit(f"{page} is out of date: run `mc gate specs --write`")
 
 
