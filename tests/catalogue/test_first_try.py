@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -90,7 +91,8 @@ def test_a_rough_spec_is_accepted(name: str) -> None:
     [
         ("rough/bounded_queue", "MC297"),
         ("python/advice_refused", "MC148"),
-        ("python/advice_without_import", "MC110"),
+        # From 3.14 on, annotations are lazy, so importing the file succeeds.
+        ("python/advice_without_import", "MC208" if sys.version_info >= (3, 14) else "MC110"),
     ],
 )
 def test_a_real_mistake_is_the_only_error(name: str, code: str) -> None:
