@@ -20,6 +20,7 @@ from support.nearby_states import LazyStateSpace
 from support.oracles.semantics_comparison import DisagreementError, SemanticsComparison
 
 from modelcheck.compiler.pipeline import LoadedSpec, lower
+from modelcheck.loader.errors.typing import ImpossibleClassTest
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.source.diagnostic import Diagnostic, SpecError
 
@@ -62,7 +63,9 @@ def load_generated(generated: GeneratedSpec, folder: Path) -> LoadedSpec:
 def is_acceptable(rejection: Diagnostic) -> bool:
     # The generator does not know that the path in `max(path, default=...)` has a choice.
     has_choice = "with the choice assigned to a local" in repr(rejection)
-    return rejection.code in ACCEPTABLE_CODES or (IS_FUZZING and has_choice)
+    # Nor does it know what an earlier operand of `or` has shown about a value's class.
+    is_unforeseen = has_choice or isinstance(rejection, ImpossibleClassTest)
+    return rejection.code in ACCEPTABLE_CODES or (IS_FUZZING and is_unforeseen)
 
 
 def compare_semantics(generated: GeneratedSpec, folder: Path, tally: Tally) -> None:
