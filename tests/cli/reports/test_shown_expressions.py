@@ -48,6 +48,8 @@ CHECK: Final = "check s.py --engine python"
 def spec(request: pytest.FixtureRequest, write: Write, monkeypatch: pytest.MonkeyPatch) -> None:
     extra, effect = FORMS[getattr(request, "param", "compiled")]
     monkeypatch.chdir(write("s.py", SPEC.format(extra=extra, effect=effect)).parent)
+    # A pause of a busy test process must not leave values out.
+    monkeypatch.setattr(shown_expressions, "EXPLANATION_LIMITS", Limits(seconds=60))
 
 
 every_form = pytest.mark.parametrize("spec", FORMS, indirect=True)
