@@ -134,14 +134,14 @@ def _prove_if_assumed(
         with run.searching():
             try:
                 result = _prove_spec(request, run.spec, context)
-            except InternalError:  # This is how a search reports a trace that does not replay.
+                if result.stopped is Reason.CROSS_CHECK:
+                    _refuse_presumed_ties(run.spec, ordinary)
+                if run.spec is not ordinary:
+                    with current_latch().shield():
+                        confirm_on_ordinary_form(ordinary, result)
+            except InternalError:  # This is how a trace that does not replay is reported.
                 _refuse_presumed_ties(run.spec, ordinary)
                 raise
-            if result.stopped is Reason.CROSS_CHECK:
-                _refuse_presumed_ties(run.spec, ordinary)
-            if run.spec is not ordinary:
-                with current_latch().shield():
-                    confirm_on_ordinary_form(ordinary, result)
         with current_latch().shield():
             outcome = run.outcome(result)
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from types import SimpleNamespace
 from typing import Final
 
 import pytest
@@ -394,6 +395,18 @@ def test_a_failed_replay_is_a_bug_unless_keys_may_tie(mc, tmp_path, monkeypatch,
 
     monkeypatch.setattr("modelcheck.commands.prove.command.prove_for_all_sizes", fail_replay)
     assert message in mc("prove --for-all P", write_spec(tmp_path, parts)).flat
+
+
+@pytest.mark.thorough
+def test_a_tie_may_also_fail_the_replay_on_the_spec_as_written(mc, tmp_path, monkeypatch):
+    def fail_replay(_spec, _result):
+        reason = "step 3 of the counterexample is disabled here"
+        raise InternalError(reason)
+
+    command = "modelcheck.commands.prove.command"
+    monkeypatch.setattr(f"{command}._prove_spec", lambda *_: SimpleNamespace(stopped=None))
+    monkeypatch.setattr(f"{command}.confirm_on_ordinary_form", fail_replay)
+    assert "error[MC186]" in mc("prove --for-all P", write_spec(tmp_path, TIED)).flat
 
 
 @pytest.mark.mostly_thorough
