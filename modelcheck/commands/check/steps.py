@@ -1,7 +1,7 @@
 """The steps of one check, in order.  `docs/architecture.md` describes them under the same numbers.
 
-Each step returns a value.  A callback is only for what cannot wait until the search ends: the user
-sees progress and early violations, and the hunt receives the compiled code.
+Each step returns a value.  Between steps, a callback is only for what cannot wait until the search
+ends: the user sees progress and early violations, and the hunt receives the compiled code.
 """
 
 from __future__ import annotations
