@@ -43,8 +43,9 @@ MAX_ENGINE_LINES: Final = 90
 GC_THRESHOLD: Final = 100_000
 DOCUMENTED_LIMITS: Final = re.compile(
     "has a `finally` cannot be left by a jump here|expands to more than 30,000 statements"
+    "|cannot evaluate this annotation: (.*by zero|tuple index out of range)"
 )
-"""The refusals of `docs/errors/MC380.md` that the generator cannot foresee."""
+"""The refusals of `docs/errors/MC380.md` and `MC208.md` that the generator cannot foresee."""
 
 
 def failure_kind(error: Exception) -> str:

@@ -646,3 +646,14 @@ def test_an_edit_of_an_inlined_file_is_seen_by_the_next_load(tmp_path: Path) -> 
         (tmp_path / "parts.py").write_text(f'def add(spec):\n yield "p"\n spec.a += {amount}\n')
         loaded = select_tier(load_spec_file(tmp_path / "spec.py", {}), "S")
         assert answer(loaded) == Answer(3, depths)
+
+
+@pytest.mark.parametrize("items", ["range(4 // (TOP - 2))", "range(PORTS[TOP])", "(1, PORTS[TOP])"])
+def test_a_loop_that_yields_is_refused_if_its_constant_raises(items: str) -> None:
+    """The loop evaluates its constant outside the handlers, so an answer would be wrong."""
+    text = spec(f'try:; for k in {items}:;  yield "p";except Exception:; self.a = 2')
+    with pytest.raises(SpecError) as refusal:
+        load(text)
+    assert [diagnostic.code for diagnostic in refusal.value.diagnostics] == ["MC208"]
+    twin = text.replace("TOP: Final = 2", "TOP: Final = 1")
+    assert answer(load(twin)) == search(twin, "S")
