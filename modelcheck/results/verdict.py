@@ -551,7 +551,7 @@ class Result:
     is_accelerated: bool = field(default=False, compare=False)
     """Whether the spec took the accelerated path, on which either engine may find a violation."""
     has_untried_orders: bool = field(default=False, compare=False)
-    """Whether such a search has tried only two orders of a set."""
+    """Whether the search has tried only two orders of a set."""
     obstacles: tuple[Diagnostic, ...] = field(default=(), compare=False)
     """Why a spec on the Python tier has no accelerator, besides its own `reasons`.
 

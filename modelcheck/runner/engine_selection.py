@@ -292,7 +292,7 @@ def _search_in_python(
         raise UntestedOrder
     announce_one_worker(engine_options.workers, observer)
     result, description = explore(spec.program, remaining(), observer), spec.loaded.description
-    if spec.loaded.order_limits is None or description is None:
+    if description is None:
         return result
     return replace(result, has_untried_orders=description.control.has_reversed_set)
 

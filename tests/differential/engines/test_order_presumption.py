@@ -232,6 +232,12 @@ def test_a_spec_without_an_accelerator_has_that_note_too(check):
     assert (report["engine"], report["untried_orders"]) == ("python", True)
 
 
+@pytest.mark.parametrize(("items", "has_note"), [("list", True), ("sorted", False)])
+def test_a_spec_that_is_not_compiled_for_another_reason_has_it_too(items, has_note, check):
+    report = check(f"ratio: float = 0.5\n{_members(3, f'self.x = {items}(self.s)[1]')}")
+    assert (report["engine"], report.get("untried_orders", False)) == ("python", has_note)
+
+
 @pytest.mark.thorough
 def test_a_cover_that_is_reached_in_every_order_may_depend_on_it_later(check):
     grow = method("action", "self.s.add(min(len(self.s), 1))", name="grow")
