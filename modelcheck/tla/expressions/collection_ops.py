@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.type_relations import element_type
+from modelcheck.ir.type_relations import element_type, union_members
 from modelcheck.ir.types import NONE, BagType, ListType, MapType, SetType
 from modelcheck.ir.values import is_tuple
 from modelcheck.passes.attribute_writes import as_record_update
@@ -311,7 +311,8 @@ def is_known_member(element: Expr, container: Expr, scope: TlaScope) -> bool:
             case ex.Compare(ex.Relation.EQ, ex.GetOr(collection, key, ex.Literal(None)), value) if (
                 key == element
             ):
-                if _underlying_container(collection) == target and value != ex.Literal(None, NONE):
+                options = union_members(value.type)  # A missing key equals a value that is `None`.
+                if _underlying_container(collection) == target and NONE not in options:
                     return True
             case ex.IsInstance(ex.GetOr(collection, key, ex.Literal(None)), options) if (
                 key == element

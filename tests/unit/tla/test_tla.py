@@ -342,3 +342,19 @@ def test_an_optional_dict_may_lack_keys(tmp_path: Path) -> None:
     module = export_module(lower(load_spec_file(path, {}), "Things").module)
     assert "Given(mixed, p, FALSE)" in module.definitions["put"]
     assert "Cardinality(DOMAIN mixed)" in module.definitions["put"]
+
+
+@pytest.mark.parametrize(("value", "read"), [("self.n", "votes[p]"), ("self.last", "Given(")])
+def test_a_key_is_known_only_if_its_entry_equals_what_cannot_be_none(tmp_path, value, read) -> None:
+    path = tmp_path / "things.py"
+    members = f"""
+    votes: dict[P, Annotated[int, Interval(ge=0, le=1)]] = {{}}
+    last: Annotated[int, Interval(ge=0, le=1)] | None = None
+    @action
+    def put(self, p: P) -> None:
+        require(self.votes.get(p) == {value})
+        self.n = self.votes.get(p, 0)
+"""
+    path.write_text(HEAD + members, "utf-8")
+    module = export_module(lower(load_spec_file(path, {}), "Things").module)
+    assert f"n' = {read}" in module.definitions["put"]
