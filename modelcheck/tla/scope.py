@@ -104,6 +104,7 @@ class TlaScope:
         return replace(
             self,
             bounds={local: type_ for local, type_ in self.bounds.items() if local != name},
+            total_depths={**self.total_depths, name: 0},
             facts=frozenset(fact for fact in self.facts if not use_count(fact, name)),
             old_value=None if is_stale else self.old_value,
         )

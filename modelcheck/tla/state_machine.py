@@ -24,6 +24,7 @@ from modelcheck.tla.syntax import (
     junction,
     quantify,
 )
+from modelcheck.tla.total_maps import field_key
 from modelcheck.tla.union_representation import overlapping_alternatives
 from modelcheck.tla.value_encoding import unsupported_error
 
@@ -51,7 +52,7 @@ def type_ok_definition(context: ExportContext) -> Definition:
             raise unsupported_error(field.span, what, "use one field for each of them")
         variable = Term(context.name(field.name))
         terms += _type_constraints(
-            variable, field.type, context.scope.total_depths[field.name], context.scope
+            variable, field.type, context.scope.total_depths[field_key(field.name)], context.scope
         )
     return define_operator("TypeOK", junction("/\\", terms, always=True))
 

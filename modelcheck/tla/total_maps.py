@@ -20,14 +20,21 @@ from modelcheck.ir.types import MapType, Type
 from modelcheck.ir.values import MapValue
 
 TotalDepths: TypeAlias = Mapping[str, int]
-"""The total depth of each field and local."""
+"""The total depth of each local by its name, and of each field by its `field_key`."""
 _UNBOUNDED_DEPTH = 99
 """The total depth of a value that is not a dict."""
 
 
+def field_key(name: str) -> str:
+    """Return a key for a field that differs from that of a local with its name."""
+    return f"self.{name}"
+
+
 def field_total_depths(normal: NormalModule) -> dict[str, int]:
     """Return the total depth of each field, as a greatest fixed point over all steps."""
-    field_depths = {field.name: dict_nesting_depth(field.type) for field in normal.module.fields}
+    field_depths = {
+        field_key(field.name): dict_nesting_depth(field.type) for field in normal.module.fields
+    }
     while True:
         before = dict(field_depths)
         for step in (normal.init, *normal.actions):
@@ -49,7 +56,8 @@ def _apply_step_to_depths(step: GuardedCommand, field_depths: dict[str, int]) ->
         if isinstance(clause, Bind):
             depths = bind_total_depth(clause.name, clause.value, depths)
     for name, value in step.updates:
-        field_depths[name] = min(field_depths[name], total_depth(value, depths))
+        key = field_key(name)
+        field_depths[key] = min(field_depths[key], total_depth(value, depths))
 
 
 def total_depth(expr: Expr, depths: TotalDepths) -> int:
@@ -57,7 +65,9 @@ def total_depth(expr: Expr, depths: TotalDepths) -> int:
     if not any(isinstance(member, MapType) for member in union_members(expr.type)):
         return _UNBOUNDED_DEPTH
     match expr:
-        case ex.FieldRead(name) | ex.Local(name):
+        case ex.FieldRead(name):
+            return depths.get(field_key(name), 0)
+        case ex.Local(name):
             return depths.get(name, 0)
         case ex.Narrow(operand):
             return total_depth(operand, depths)

@@ -358,3 +358,27 @@ def test_a_key_is_known_only_if_its_entry_equals_what_cannot_be_none(tmp_path, v
     path.write_text(HEAD + members, "utf-8")
     module = export_module(lower(load_spec_file(path, {}), "Things").module)
     assert f"n' = {read}" in module.definitions["put"]
+
+
+@pytest.mark.parametrize(
+    ("definition", "body", "read"),
+    [
+        ("score", "self.n = self.score(self.votes, p) + self.score(self.every, p)", "Given("),
+        ("put", "votes = {q: 0 for q in P}; self.n = self.votes.get(p, votes[p])", "Given(votes,"),
+        ("put", "self.n = self.every.get(p, 0)", "n' = every[p]"),
+    ],
+)
+def test_a_field_and_a_local_of_one_name_may_have_other_keys(tmp_path, definition, body, read):
+    path = tmp_path / "things.py"
+    members = f"""
+    votes: dict[P, Annotated[int, Interval(ge=0, le=1)]] = {{}}
+    every: dict[P, Annotated[int, Interval(ge=0, le=1)]] = {{p: 0 for p in P}}
+    def score(self, every: dict[P, int], p: P) -> int:
+        return every.get(p, 0)
+    @action
+    def put(self, p: P) -> None:
+        {body}
+"""
+    path.write_text(HEAD + members, "utf-8")
+    module = export_module(lower(load_spec_file(path, {}), "Things").module)
+    assert read in module.definitions[definition]
