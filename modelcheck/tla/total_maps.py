@@ -27,7 +27,7 @@ _UNBOUNDED_DEPTH = 99
 
 def field_key(name: str) -> str:
     """Return a key for a field that differs from that of a local with its name."""
-    return f"self.{name}"
+    return f"<field> {name}"
 
 
 def field_total_depths(normal: NormalModule) -> dict[str, int]:
