@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tomllib
 from functools import partial
 from pathlib import Path
 
@@ -156,7 +157,7 @@ def release(run_script, stub, write, tmp_path):
     for folder in ("unit", *(f"differential/{x}" for x in ("engines", "proofs", "temporal"))):
         write(f"tests/{folder}/test_generated.py", "from hypothesis import given\n")
     write("tests/test_written.py", "import json\n")
-    for path in ("perfect_failure_detector.toml", "isis.py", "bv_broadcast.py"):
+    for path in ("modelcheck.toml", "perfect_failure_detector.toml", "isis.py", "bv_broadcast.py"):
         write(f"specs/{path}", (ROOT / "specs" / path).read_text("utf-8"))
     for tool in ("pytest", "mc"):
         stub(f"build/lowest/bin/{tool}", "echo with the lowest versions")
@@ -179,9 +180,9 @@ def test_a_release_runs_everything(release, tmp_path):
     assert len(fuzzed) == len(set(fuzzed)) == 4
     assert "test_written.py" not in output
     proved = 'proved = ["detected_within_two_rounds", "evaluation"]'
-    assert proved in (tmp_path / "build/lowest" / "specs/perfect_failure_detector.toml").read_text(
-        "utf-8"
-    )
+    copy = tmp_path / "build/lowest/specs"
+    assert proved in (copy / "perfect_failure_detector.toml").read_text("utf-8")
+    assert "pages" not in tomllib.loads((copy / "modelcheck.toml").read_text("utf-8"))
 
 
 @pytest.mark.parametrize("seeds", ["0,1", "2"])
