@@ -189,7 +189,7 @@ class TrackedDict(Tracked):
         return key in self.data
 
     def get(self, key: object, default: object = None) -> PyObject:
-        return self[key] if key in self else default  # noqa: SIM401  # this is `get`
+        return self[key] if key in self else default
 
     def setdefault(self, key: object, default: object = None) -> PyObject:
         if key not in self:
