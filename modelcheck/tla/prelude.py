@@ -83,8 +83,9 @@ Flatten(s) == IF Len(s) = 0 THEN <<>> ELSE Head(s) \o Flatten(Tail(s))""",
     "Stepped": r"""
 \* The numbers a, a + n, a + 2 * n, ... that come before b.
 Stepped(a, b, n) ==
-    [i \in 1..(IF n > 0 THEN (b - a + n - 1) \div n
-                        ELSE (a - b - n - 1) \div (-n)) |-> a + (i - 1) * n]""",
+    [i \in 1..Max({0, IF n > 0 THEN (b - a + n - 1) \div n
+                               ELSE (a - b - n - 1) \div (-n)}) |->
+         a + (i - 1) * n]""",
     "FromStart": r"""
 \* The place in s of the index i, which counts from 0 or, below 0, from the end.
 FromStart(s, i) == IF i < 0 THEN Len(s) + i + 1 ELSE i + 1""",
@@ -130,6 +131,7 @@ _USES: Final[Mapping[str, set[str]]] = {
     "Precedes": {"Len"},
     "AnyOrder": {"\\o"},
     "Flatten": {"Len"},
+    "Stepped": {"Max"},
     "FromStart": {"Len"},
     "Between": {"Min", "Max", "FromStart"},
     "FromPairs": {"Max"},

@@ -515,7 +515,10 @@ def _translate_list_comprehension(expr: ex.ListComprehension, scope: TlaScope) -
         case ex.Generator((target,), False, ex.Range(ex.Literal(0), stop, ex.Literal(1)), ()):
             name, inner_scope = scope.fresh_name(target)
             shifted = inner_scope.with_term(target, Term(f"{name} - 1", Precedence.SUM))
-            head = concat(rf"{name} \in 1..", scope(stop).parenthesized_for(Precedence.RANGE))
+            length = scope(stop)
+            if not scope.is_at_least(0, stop):  # TLC may fail to make a sequence of `1..-1`.
+                length = apply_operator("Max", set_literal([Term("0"), length]))
+            head = concat(rf"{name} \in 1..", length.parenthesized_for(Precedence.RANGE))
             return function_constructor(head, shifted(expr.element))
         case _:
             pass
