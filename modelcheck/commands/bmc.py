@@ -48,7 +48,7 @@ from modelcheck.proofs.prove.preparation.smt_encoding import (
     reachable_bounds,
     reporting_encoding_errors,
 )
-from modelcheck.proofs.prove.side_conditions.encoding_limits import describe_table_miss
+from modelcheck.proofs.prove.side_conditions.encoding_limits import describe_spurious_error
 from modelcheck.proofs.prove.side_conditions.iteration_order import (
     IterationOrder,
     describe_searches,
@@ -69,6 +69,8 @@ from modelcheck.results.verdict import (
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
     limited_loops,
+    may_raise_spuriously,
+    prefetches,
     table_lookups,
 )
 from modelcheck.runner.search import search_and_cross_check
@@ -127,16 +129,16 @@ def _search_and_replay(
         safety, steps, system = _check_safety(spec, options, progress)
         liveness = _check_liveness(spec, options, progress, safety, steps)
     deadline.allow_overtime()
-    # An error may be a table's missing entry, or a search's choice without options.
+    # An error may be a table's missing entry, a prefetch, or a search's choice without options.
     has_error = bool(safety.errors)
-    may_miss = has_error and bool(table_lookups(spec.loaded.module))
+    may_miss = has_error and may_raise_spuriously(spec.loaded.module)
     loops = search_loops(spec)
     result = None
     with suppress(InternalError) if may_miss or (has_error and loops) else nullcontext():
         result = _replay(spec, options, safety, liveness, deadline)
     why = _describe_missing_step(spec, safety)
     if result is None:  # pyright: ignore[reportUnnecessaryComparison]
-        why = describe_table_miss(spec) if may_miss else describe_searches(loops)
+        why = describe_spurious_error(spec) if may_miss else describe_searches(loops)
     if result is None or why:  # pyright: ignore[reportUnnecessaryComparison]
         seconds = None if options.limits.seconds is None else deadline.remaining_s
         result = _search_without_solver(spec, options, seconds, cross_check, why)
@@ -205,20 +207,21 @@ def _describe_missing_step(spec: PreparedSpec, safety: BmcResult) -> str:
     if safety.raises_outside:
         return "`possible` may ask about a step that the encoding lacks outside the constraints"
     # Only the first error is replayed.  Even if it is real, a later one may be a limit.
-    if safety.errors and table_lookups(loaded.module):
-        return describe_table_miss(spec)
+    if safety.errors and may_raise_spuriously(loaded.module):
+        return describe_spurious_error(spec)
     if safety.errors and (limited_loops(loaded.module) or loaded.omitted_handlers):
         return "an evaluation error may hide a limit of the encoding"
     return ""
 
 
 def _presumes_in_liveness(spec: PreparedSpec, names: frozenset[str] | None) -> bool:
-    """Return whether the lasso search would read a presumed table, whose misses it cannot see."""
+    """Return whether the lasso search would read a presumed table or prefetch, which may raise."""
     module = spec.loaded.module
     claims = [claim for claim in module.temporal if names is None or claim.name in names]
     roots = [body for claim in claims for body in claim.bodies]
     roots += [constraint.function for constraint in module.fair if claims]
-    return bool(table_lookups(module, roots, only_limits=not spec.loaded.is_speculative))
+    tables = table_lookups(module, roots, only_limits=not spec.loaded.is_speculative)
+    return bool(tables or prefetches(module, roots))
 
 
 def _search_without_solver(

@@ -15,6 +15,7 @@ from modelcheck.loader.syntax.outline import attribute_docstrings
 from modelcheck.manifests.parameters import RawParameters
 from modelcheck.runner import spec_loading
 from modelcheck.runner.isolation import stream_isolated
+from modelcheck.runner.iteration_limits import prefetches
 from modelcheck.runner.request import NoteCallback
 from modelcheck.runner.speculation import prepare_compiled
 from modelcheck.source.diagnostic import ConfigError, SpecError
@@ -28,6 +29,10 @@ _PRESUMPTIONS: Final = (
 _ONE_ORDER: Final = (
     "Where the spec iterates a set or dict, this module takes one order. TLC does not test that\n"
     "no other matters. `mc check` does, so run it with the same constants too."
+)
+_PREFETCHES: Final = (
+    "A generator in `zip`, `enumerate` or a function of `itertools` runs to its end here.\n"
+    "So TLC may stop with an error in an item that Python never asks for."
 )
 _OMITTED_HANDLERS: Final = (
     "The handlers of implicit exceptions are omitted. This module means the same as the spec\n"
@@ -97,6 +102,8 @@ def _export_class(
         about = f"{about}\n\n{_PRESUMPTIONS}".lstrip()
     if prepared.loaded.module.has_order_sites:
         about = f"{about}\n\n{_ONE_ORDER}".lstrip()
+    if prefetches(prepared.loaded.module):
+        about = f"{about}\n\n{_PREFETCHES}".lstrip()
     assumptions = check_assumptions(prepared.program)
     return export_module(
         prepared.loaded.module,

@@ -567,7 +567,8 @@ class ListComprehension(Located):
     first_only: bool = ty.added_field(False)
     """Whether only the first item is read, as by `next`, so that later ones do not raise.
 
-    Native code evaluates them anyway, and leaves a step that raises to the Python engine.
+    Native code evaluates them anyway, and leaves a step that raises or is disabled there to the
+    Python engine.
     """
     operands: OperandUse | None = field(default=None, kw_only=True, compare=False, repr=False)
     """Set if it stands for a call like `zip(xs, ys)`, whose operands CPython evaluates once."""

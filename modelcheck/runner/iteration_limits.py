@@ -1,4 +1,4 @@
-"""Find where the IR has an error and CPython goes on: unrolled loops and lookup tables."""
+"""Find where the IR has an error and CPython goes on: unrolled loops, tables and prefetching."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from modelcheck.ir.expr import Lookup
 from modelcheck.ir.module import Module
 from modelcheck.ir.stmt import Fail, Function
 from modelcheck.loader.errors.expressions import WhileLoop
+from modelcheck.passes.prefetched_generators import fallible_prefetches
 from modelcheck.source.diagnostic import InternalError, SpecError
 from modelcheck.source.span import Span
 
@@ -41,6 +42,18 @@ def table_lookups(
     nodes = (node for function in functions for node in graph.nodes(function))
     tables = (node for node in nodes if isinstance(node, Lookup) and node.is_tabulated)
     return sorted({table.span for table in tables if table.is_limit or not only_limits})
+
+
+def prefetches(module: Module, roots: Sequence[Function] | None = None) -> list[Span]:
+    """Return the prefetched generators that may raise: all, or those that `roots` reach."""
+    graph = CallGraph()
+    functions = graph.all_functions(module) if roots is None else graph.reachable(*roots)
+    return sorted({items.span for function in functions for items in fallible_prefetches(function)})
+
+
+def may_raise_spuriously(module: Module, roots: Sequence[Function] | None = None) -> bool:
+    """Return whether an error of the IR may be only a table's missing entry, or a prefetch."""
+    return bool(table_lookups(module, roots) or prefetches(module, roots))
 
 
 @contextmanager

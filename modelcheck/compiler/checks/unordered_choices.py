@@ -14,6 +14,9 @@ order for the elements of a set, so in another engine the second choice could be
 element, and the trace would not replay.  To stay compiled, a spec can write `oneof(subsets(...))`,
 or iterate over the sort with a condition.
 
+`check_prefetching` uses the same bounds for another choice that CPython may never make: one in an
+operand of `chain` (MC159).  See `passes/prefetched_generators.py`.
+
 Rejected: recording choices by element would add a second trace format for a rare case.
 
 Tests: `tests/verdicts/test_unordered_choices.py`.
@@ -26,7 +29,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from modelcheck.compiler.checks.call_graph import format_root
+from modelcheck.compiler.checks.call_graph import CallGraph, format_root
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
@@ -35,8 +38,10 @@ from modelcheck.ir.stmt import FieldPlace, Function
 from modelcheck.ir.traversal import Node, find_nodes, generator_targets, walk_with_callees
 from modelcheck.ir.writes import writes
 from modelcheck.loader.errors.checks import ChoiceInUnordered
+from modelcheck.loader.errors.expressions import PrefetchedChoice
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.passes.fallible_searches import lazy_parts, may_raise
+from modelcheck.passes.prefetched_generators import prefetched_generators
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -76,11 +81,20 @@ class ChoiceCheck:
             return may_choose(repeated)
         uses_element = uses_any_local(repeated, generator_targets(repeated.generators))
         elements_differ = uses_element or may_raise(lazy_parts(first_iterable))
-        may_disable = any(
+        return elements_differ and self._may_disable(repeated) and _may_stop_early(repeated)
+
+    def check_prefetching(self, call_graph: CallGraph) -> Iterator[Diagnostic]:
+        """Report each prefetched generator of the steps whose choice may have no options."""
+        for function in call_graph.reachable(*self.steps):
+            for generator in prefetched_generators(function, stops_at_errors=True):
+                if self._may_disable(*lazy_parts(generator)):
+                    yield PrefetchedChoice(span=generator.span)
+
+    def _may_disable(self, *code: Node) -> bool:
+        return any(
             isinstance(node, ex.OneOf) and self.lower_bound(node.options) < 1
-            for node in walk_with_callees(repeated)
+            for node in walk_with_callees(*code)
         )
-        return elements_differ and may_disable and _may_stop_early(repeated)
 
     def lower_bound(self, expr: Expr) -> float:
         """Return a lower bound of an integer, or of the size of a collection."""

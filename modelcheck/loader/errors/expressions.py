@@ -283,6 +283,16 @@ class DictKeywords(InvalidBuiltinArguments):
     help_template = "write the entries in a dict literal: `{takes}`"
 
 
+class PrefetchedChoice(InvalidBuiltinArguments):
+    """A generator in `chain` has a choice that may lack options, and that CPython may not reach."""
+
+    message_template = "cannot compile a generator in `chain` whose choice may have no options"
+    help_template = "use the operands one by one, as in `any(... for x in xs) or any(...)`"
+
+    word: str = "chain"
+    takes: str = ""
+
+
 class NotAFunction(Rewritable):
     """A name is used as a helper but its definition is not a plain function."""
 

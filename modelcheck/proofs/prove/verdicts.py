@@ -50,7 +50,7 @@ from modelcheck.proofs.prove.preparation.added_lemmas import InvalidLemmaError, 
 from modelcheck.proofs.prove.request import ProveRequest
 from modelcheck.proofs.prove.scope import declared_scope
 from modelcheck.proofs.prove.side_conditions.encoding_limits import (
-    describe_table_miss,
+    describe_spurious_error,
 )
 from modelcheck.proofs.smt.cancellation import (
     catch_cancellation,
@@ -65,7 +65,7 @@ from modelcheck.results.proof import (
 )
 from modelcheck.results.verdict import PropertyResult, Reason, Result
 from modelcheck.runner import spec_runner
-from modelcheck.runner.iteration_limits import table_lookups
+from modelcheck.runner.iteration_limits import may_raise_spuriously
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.trace import Binding, Trace
 from modelcheck.source.diagnostic import ConfigError, InternalError, SpecError
@@ -457,14 +457,14 @@ class _VerdictBuilder:
         except STOP_EXCEPTIONS as error:
             self.deadline.stopped = reason = stop_reason(error)
             return verdicts.Inconclusive(reason, unconfirmed_depth=refuted.trace.depth), claim
-        # With lookup tables, z3's trace may only show a missing entry: then search for a real one.
-        if verdict is not None or not table_lookups(spec.loaded.module):
+        # z3's trace may only show an error that CPython does not have: then search for a real one.
+        if verdict is not None or not may_raise_spuriously(spec.loaded.module):
             return verdict or verdicts.Inconclusive(Reason.EVALUATION), claim
         with catch_cancellation(self.deadline):
             search = counterexamples.find_counterexamples(spec, [goal.name], self.deadline)
             if goal.name in search.violations:
                 return search.violations[goal.name].verdict, claim
-        claim = ClaimProof(goal.name, solver_message=describe_table_miss(self.spec))
+        claim = ClaimProof(goal.name, solver_message=describe_spurious_error(self.spec))
         return verdicts.Inconclusive(Reason.UNKNOWN), claim
 
 

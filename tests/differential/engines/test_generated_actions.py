@@ -104,6 +104,15 @@ def test_shrinking_keeps_only_what_the_disagreement_needs() -> None:
     assert text.splitlines()[2:] == ["    x = self.b", "    self.a = min(x, 2)"]
 
 
+@pytest.mark.parametrize(("fills", "sampled"), [("pass", [1]), ("self.votes[k] = 0", [0, 1])])
+def test_only_a_dict_that_no_case_fills_is_sampled_in_ascending_order(fills, sampled) -> None:
+    batch = generate_batch(GRAMMARS["comprehensions"], "", 0)
+    case = f"@action\ndef case0(self, k: Key) -> None:\n    self.out = len(self.votes)\n    {fills}"
+    states = tuple({**batch.states[0], "votes": x} for x in ("{3: 0, 0: 3}", "{0: 3, 3: 0}"))
+    compiled, _ = compilation.compile_batch(replace(batch, cases={"case0": case}, states=states))
+    assert [sample.number for sample in compiled.samples["case0"]] == sampled
+
+
 def test_a_refused_or_crashing_case_does_not_hide_the_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -13,12 +13,15 @@ from fuzz.batch.interpretation import run_normal_form
 from fuzz.batch.oracle import LANGUAGE, RAISES, Oracle, Sample
 from modelcheck.compiler.loaded_spec import LoadedSpec
 from modelcheck.compiler.pipeline import lower
+from modelcheck.compiler.rewrites.insertion_order import fixed_order_fields
 from modelcheck.ir.module import NormalModule, Typed
+from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import walk_with_callees
 from modelcheck.ir.writes import written_fields
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.passes.normal_form import normalise
+from modelcheck.runner.iteration_limits import prefetches
 from modelcheck.source.diagnostic import SpecError
 
 IDLE: Final = "idle"
@@ -42,18 +45,51 @@ class CompiledBatch:
     @cached_property
     def samples(self) -> dict[str, list[Sample]]:
         """The samples of each case that has any."""
-        found = {name: self._without_order_errors(name) for name in self.batch.cases}
+        found = {}
+        for name in self.batch.cases:
+            samples = [x for x in self.oracle.samples(name) if x.number not in self._unreachable]
+            found[name] = self._without_order_errors(name, self._without_prefetching(name, samples))
         return {name: samples for name, samples in found.items() if samples}
 
-    def _without_order_errors(self, name: str) -> list[Sample]:
+    @cached_property
+    def _unreachable(self) -> set[int]:
+        """The states in which a dict that no case can fill has its keys out of order.
+
+        The compiler iterates such a dict in ascending order.  It is not believed if a case does add
+        or remove a key in CPython.
+        """
+        return {
+            number
+            for field in fixed_order_fields(self.spec.module)
+            for number in self.oracle.states_with_unsorted(field)
+            if not self.oracle.changes_keys(field)
+        }
+
+    def _without_prefetching(self, name: str, samples: list[Sample]) -> list[Sample]:
+        """Return the samples, except where only the IR raises, if the product expects that."""
+        if not prefetches(self.spec.module, [self._function(name)]):
+            return samples
+        normal = self.normal_form_of(name)
+        return [
+            sample
+            for sample in samples
+            if all(
+                RAISES not in found or found == sample.expected.get(binding)
+                for binding, found in run_normal_form(normal, sample).items()
+            )
+        ]
+
+    def _function(self, name: str) -> Function:
+        module = self.spec.module
+        return (module.find_claim(name) or module.action(name)).function
+
+    def _without_order_errors(self, name: str, samples: list[Sample]) -> list[Sample]:
         """Return the samples of a case, except where a search of a set or dict may raise.
 
         That can depend on the order, which the product reports as an error of its own (MC409).
         """
-        samples, module = self.oracle.samples(name), self.spec.module
         searched = {span for _, span in self.spec.searches.values()}
-        function = (module.find_claim(name) or module.action(name)).function
-        nodes = walk_with_callees(*function.body) if searched else ()
+        nodes = walk_with_callees(*self._function(name).body) if searched else ()
         loops = {
             x.span for node in nodes for x in fallible_loops(node) if x.iterable.span in searched
         }

@@ -15,7 +15,15 @@ from types import CodeType
 from typing import Any, Final, NamedTuple, NoReturn, TypeAlias
 
 from fuzz.batch.batches import SPEC_NAME, Batch, StateText
-from modelcheck.ir.values import Atom, BagValue, MapValue, Record, Value, make_tuple_value
+from modelcheck.ir.values import (
+    Atom,
+    BagValue,
+    MapValue,
+    Record,
+    Value,
+    canonical_key,
+    make_tuple_value,
+)
 from modelcheck.semantics.trace import Binding, State
 
 LANGUAGE: Final = (
@@ -119,6 +127,23 @@ class Oracle:
                 continue
             samples.append(Sample(number, state, states[number - 1], expected))
         return samples
+
+    def states_with_unsorted(self, field: str) -> list[int]:
+        """Return the indexes of the states in which the keys of a dict do not ascend."""
+        keys = (map(to_value, self._evaluate(state[field])) for state in self._batch.states)
+        ranks = ([*map(canonical_key, each)] for each in keys)
+        return [number for number, each in enumerate(ranks) if each != sorted(each)]
+
+    def changes_keys(self, field: str) -> bool:
+        """Return whether a sampled step of any case adds a key to a dict, or removes one."""
+        for name in self._batch.cases:
+            fields = self._batch.only([name]).fields()
+            for sample in self.samples(name) if field in fields else ():
+                outcomes = frozenset().union(*sample.expected.values())
+                states = [sample.state, *(x for x in outcomes if isinstance(x, tuple))]
+                if len({frozenset(state[fields.index(field)]) for state in states}) > 1:
+                    return True
+        return False
 
     def _bindings(self, name: str) -> dict[Binding, Sequence[object]]:
         """Return the arguments for each binding of a case's parameters."""

@@ -62,7 +62,7 @@ class Bailout(Enum):
         "replace the recursion with a loop",
     )
     DISABLED = (
-        "a `oneof` without options disables the step inside an unordered `any`, `all` or `in`",
+        "an empty `oneof` disables the step in `next` or an unordered `any`, `all` or `in`",
         "make the choice in a statement of its own, if it is evaluated in every case",
     )
     TABLE = (

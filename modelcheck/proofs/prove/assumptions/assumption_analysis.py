@@ -41,7 +41,7 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, neg
 from modelcheck.results.proof import AssumptionNecessity, ParameterCounterexample
 from modelcheck.results.verdict import Reason
-from modelcheck.runner.iteration_limits import limited_loops, table_lookups
+from modelcheck.runner.iteration_limits import limited_loops, may_raise_spuriously
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.frozen import frozen
 
@@ -125,10 +125,10 @@ def assumption_source(spec: PreparedSpec, name: str) -> str:
 
 
 def has_limit(spec: PreparedSpec, name: str) -> bool:
-    """Return whether an assumption is compiled with an unrolled loop or a table."""
+    """Return whether an assumption is compiled with an unrolled loop, a table or a prefetch."""
     module = spec.loaded.module
     roots = [claim.function for claim in module.claims if claim.name == name]
-    return bool(limited_loops(module, roots) or table_lookups(module, roots))
+    return bool(limited_loops(module, roots) or may_raise_spuriously(module, roots))
 
 
 def spec_assumptions(system: SymbolicSystem) -> tuple[Assumption, ...]:

@@ -42,7 +42,7 @@ from modelcheck.results.vacuity import VacuousPass
 from modelcheck.results.verdict import PropertyResult, Reason, Violated
 from modelcheck.runner.iteration_limits import (
     explain_iteration_limits,
-    table_lookups,
+    may_raise_spuriously,
 )
 from modelcheck.runner.search import search_and_cross_check
 from modelcheck.runner.spec_loading import PreparedSpec, reload_spec
@@ -116,7 +116,7 @@ def false_assumptions(spec: PreparedSpec) -> list[str]:
 def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated | None:
     """Replay `trace` and return its violation of `name`; `None` if the claim raises instead.
 
-    The result is also `None` if the trace may only show that a table lacks an entry.
+    The result is also `None` if the trace may only show an error that CPython does not have.
     Raises: `InternalError` if the trace cannot be replayed or does not violate the claim.
     """
     module = spec.loaded.module
@@ -129,7 +129,7 @@ def confirm_violation(spec: PreparedSpec, name: str, trace: Trace) -> Violated |
         ):
             return _replay_violation(spec, name, trace)
     except InternalError:
-        if not table_lookups(module):
+        if not may_raise_spuriously(module):
             raise
         return None
 

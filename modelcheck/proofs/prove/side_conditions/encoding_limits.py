@@ -5,7 +5,7 @@ evaluation error and CPython goes on. A proof of `evaluation` shows that no limi
 tables, it suffices to prove that no lookup misses, whatever else may raise.
 
 Bounds that are taken from the reachable states are such limits too, and so is the canonical order
-in which a dict or set is searched (see `iteration_order`).
+in which a dict or set is searched, and a prefetched generator (see `iteration_order`).
 
 The types of the fields are limits as well, but a claim may do without them: see `field_bounds`.
 
@@ -54,7 +54,7 @@ from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.results.proof import InductionProof
 from modelcheck.results.verdict import Reason, Violated
-from modelcheck.runner.iteration_limits import limited_loops, table_lookups
+from modelcheck.runner.iteration_limits import limited_loops, prefetches, table_lookups
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.semantics.interpreter.transition_system import reachable_steps
 from modelcheck.source.diagnostic import ConfigError
@@ -188,8 +188,8 @@ class EncodingLimits:
 
     def _describe(self) -> str:
         """Return the limit that voids the proofs; of several, the last in this order."""
-        why = describe_table_miss(self.spec)
-        if self._table_miss is None:
+        why = describe_spurious_error(self.spec)
+        if self._table_miss is None and not prefetches(self.spec.loaded.module):
             why = describe_searches(search_loops(self.spec))
         if loops := self._limited_loops:
             why = f"the {loops[0].construct} in line {loops[0].span.line} may {loops[0].excess}"
@@ -268,8 +268,14 @@ class EncodingLimits:
         return {} if isinstance(result, Unknown) else None
 
 
-def describe_table_miss(spec: PreparedSpec) -> str:
-    """Return why a proof is withheld from a spec with lookup tables."""
+def describe_spurious_error(spec: PreparedSpec) -> str:
+    """Return why a proof is withheld from a spec with prefetched generators or lookup tables."""
+    if generators := prefetches(spec.loaded.module):
+        lines = " or ".join(map(str, sorted({span.line for span in generators})))
+        return (
+            f"the generator in line {lines} may raise for an item that Python never asks for; "
+            "leave out such items, as with `if i < len(items)`"
+        )
     lines = " or ".join(map(str, sorted({x.line for x in table_lookups(spec.loaded.module)})))
     if spec.loaded.options.presumes_no_ties:
         return (

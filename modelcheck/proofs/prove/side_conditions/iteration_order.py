@@ -8,7 +8,8 @@ there, while CPython may start with 0 and raise.  Three things can go wrong:
   It is ruled out by an induction with every search run to its end, or by an exhaustive search.
 - `claim_may_hide_error`: the same for one claim that searches, if `evaluation` is not proved.
 - `may_lose_step`: conversely, where the canonical order raises, CPython's may not.  The encoding
-  then lacks a step, which voids every proof unless `evaluation` is proved.
+  then lacks a step, which voids every proof unless `evaluation` is proved.  The same goes for a
+  generator that the encoding runs further than CPython does (`passes/prefetched_generators.py`).
 
 The encoding also gives each order site (`ir/any_order.py`) the canonical order.  Nothing is proved
 unless `untested_order` is `None`: an exhaustive search or an induction has shown that no other
@@ -61,6 +62,7 @@ from modelcheck.proofs.smt.integers import TooWideError
 from modelcheck.proofs.smt.solver import Unknown
 from modelcheck.proofs.smt.terms import conj, disj_all, neg
 from modelcheck.results.verdict import Reason, Result
+from modelcheck.runner.iteration_limits import prefetches
 from modelcheck.runner.spec_loading import PreparedSpec
 from modelcheck.source.diagnostic import ConfigError, SpecError
 from modelcheck.source.frozen import frozen
@@ -227,8 +229,9 @@ class IterationOrder:
 
     @cached_property
     def may_lose_step(self) -> bool:
-        """Whether an action or constraint with a search may raise, and so lack CPython's step."""
-        module, loops = self.spec.loaded.module, search_loops(self.spec)
+        """Whether a step or constraint may raise in a search or a prefetch, and CPython go on."""
+        module = self.spec.loaded.module
+        loops = {*search_loops(self.spec), *prefetches(module)}
         has_search = partial(_has_search, loops)
         if not loops or is_first_order(module, self.for_all):
             return False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from typing import Final
 
@@ -108,9 +109,12 @@ def convert_collection(context: LoweringContext, expr: ex.Convert, scope: EmitSc
     operand = expr.operand
     if isinstance(expr.type, MapType) or type(operand.type) is type(expr.type):
         return context.emit_value(operand, scope)
-    return build_collection(
-        context, expr, scope, lambda add: loops.for_each(context, operand, scope, add)
-    )
+    # `next` reads only the first item, so a later one must not disable the step.
+    reads_one_item = isinstance(operand, ex.ListComprehension) and operand.first_only
+    with loops.bailout_if_disabled(context) if reads_one_item else nullcontext():
+        return build_collection(
+            context, expr, scope, lambda add: loops.for_each(context, operand, scope, add)
+        )
 
 
 def emit_sorted(context: LoweringContext, expr: ex.Sorted, scope: EmitScope) -> TypedValue:

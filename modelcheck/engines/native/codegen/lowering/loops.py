@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import TypeAlias
 
 from modelcheck.engines.native import llvm
@@ -229,17 +229,21 @@ def loop_without_early_exit(
     emitter.disable_unless(builder.not_(builder.load(is_disabled)))
 
 
-@contextmanager
-def short_circuit_loop(context: LoweringContext, *, in_order: bool) -> Generator[None]:
+def short_circuit_loop(context: LoweringContext, *, in_order: bool) -> AbstractContextManager[None]:
     """Enclose the emission of a loop that may stop at a deciding element.
 
     In an unordered collection, whether an element that disables the step comes before the deciding
     one may depend on how symmetric values are named. `is_thorough` code bails out in that case.
     """
+    return bailout_if_disabled(context) if context.is_thorough and not in_order else nullcontext()
+
+
+@contextmanager
+def bailout_if_disabled(context: LoweringContext) -> Generator[None]:
+    """Enclose the emission of code that CPython may skip, and that so must not disable the step."""
     emitter = context.emitter
     outer = emitter.disabled
-    if context.is_thorough and not in_order:
-        emitter.disabled = emitter.bailout_block(Bailout.DISABLED)
+    emitter.disabled = emitter.bailout_block(Bailout.DISABLED)
     yield
     emitter.disabled = outer
 
