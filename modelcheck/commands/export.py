@@ -31,7 +31,7 @@ _ONE_ORDER: Final = (
     "no other matters. `mc check` does, so run it with the same constants too."
 )
 _PREFETCHES: Final = (
-    "A generator in `zip`, `enumerate` or a function of `itertools` runs to its end here.\n"
+    "A generator that is passed on, as to `zip` or a helper, runs to its end here.\n"
     "So TLC may stop with an error in an item that Python never asks for."
 )
 _OMITTED_HANDLERS: Final = (

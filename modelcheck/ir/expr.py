@@ -507,6 +507,8 @@ class Convert(MaybeImplicit):
 
     operand: Expr
     type: ty.SetType | ty.ListType | ty.MapType | ty.BagType
+    exhausts_operand: bool = field(default=False, kw_only=True, compare=False, repr=False)
+    """Whether CPython reads all items even if the copy `is_implicit`, as it does for `[*items]`."""
 
 
 @frozen(slots=True)

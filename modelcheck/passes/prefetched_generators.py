@@ -1,7 +1,8 @@
 """Find the generators that the IR runs to their end, although CPython may stop them early.
 
-The IR has no lazy `zip`, `enumerate`, `chain` or `islice`: it first makes a list of each operand.
-If the operand is a generator, that *prefetches* items which CPython may never ask for:
+The IR evaluates a generator lazily only directly in a loop, a comprehension, `in` or `next`.
+Anywhere else it computes all items at once: in `zip`, `chain` or `isdisjoint`, in a conditional
+expression, or as a helper's argument.  That *prefetches* items which CPython may never ask for:
 
     for entry, term in zip(self.log, (self.terms[i] for i in range(N))):
 
@@ -16,6 +17,8 @@ If `terms` is as short as `log`, the IR raises, and CPython goes on.  Each engin
 A prefetched choice without options would disable the step, which no engine can notice.  So
 `compiler/checks/unordered_choices.py` refuses to compile it.
 
+A generator counts as prefetched unless it is in a lazy position, or known to be read to its end.
+
 Requires: the typed IR, since later passes may drop the marks that lowering sets on an iterator.
 
 Tests: `tests/differential/constructs/test_prefetched_generators.py`.
@@ -23,17 +26,22 @@ Tests: `tests/differential/constructs/test_prefetched_generators.py`.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import Node, children, has_node, reaches_node
-from modelcheck.ir.types import IterableType, ListType
+from modelcheck.ir.traversal import Node, children, has_node, is_expr, reaches_node
+from modelcheck.ir.types import IterableType, ListType, SetType
+from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.fallible_searches import lazy_parts, may_raise
 
-_LOOPS: Final = (st.For, ex.ListComprehension, ex.SetComprehension, ex.MapComprehension)
+_CONSUMERS: Final = (
+    *(st.For, ex.Generator, ex.Conditional, ex.Convert, ex.Sorted),
+    *(ex.Sum, ex.MinMax, ex.UniqueElement, ex.OneOf, ex.Subsets),
+)
+"""The nodes that read an iterator or hand it to their parent.  Any other may store it."""
 
 
 def fallible_prefetches(function: st.Function) -> list[Expr]:
@@ -48,31 +56,30 @@ def prefetched_generators(function: st.Function, *, stops_at_errors: bool) -> It
     """
 
     def visit(node: Node, *, is_exhausted: bool) -> Iterator[Expr]:
-        if not is_exhausted and (generator := _listed_generator(node)):
-            yield generator
         exhausts = _exhausts_operands(node, is_exhausted=is_exhausted)
-        if stops_at_errors and isinstance(node, _LOOPS):
-            exhausts = exhausts and not may_raise([node])
+        exhausts = exhausts and not (stops_at_errors and may_raise(_repeated_parts(node)))
         for child in children(node):
-            yield from visit(child, is_exhausted=exhausts)
+            is_stored = _is_iterator(child) and not isinstance(node, _CONSUMERS)
+            reaches_end = exhausts and not is_stored
+            if is_generator_expression(child) and not (reaches_end or _is_lazy(child, node)):
+                yield child
+            yield from visit(child, is_exhausted=reaches_end)
 
     for root in (*function.domains, *function.body):
         yield from visit(root, is_exhausted=True)
 
 
-def _listed_generator(node: Node) -> Expr | None:
-    """Return the generator whose items `node` puts into a list that CPython does not make."""
-    match node:
-        case ex.Convert(ex.ListComprehension(first_only=True) | ex.Reversed()):
-            return None  # `next` takes one item in the IR too, and `reversed` has a list already.
-        case ex.Convert(operand, ListType(), is_implicit=True) if lazy_parts(operand):
-            return operand
-        case _:
-            return None
+def _is_iterator(node: Node) -> bool:
+    return is_expr(node) and isinstance(node.type, IterableType)
+
+
+def _is_lazy(generator: ex.ListComprehension, parent: Node) -> bool:
+    """Return whether the IR fetches only those items of the generator that `parent` asks for."""
+    return generator.first_only or isinstance(parent, st.For | ex.Generator | ex.Membership)
 
 
 def _exhausts_operands(node: Node, *, is_exhausted: bool) -> bool:
-    """Return whether CPython fetches all items of the iterators among the children of `node`.
+    """Return whether CPython fetches all items of the iterators that `node` consumes.
 
     `is_exhausted` says the same of `node` itself, which may be an iterator or a part of one.
     """
@@ -80,30 +87,45 @@ def _exhausts_operands(node: Node, *, is_exhausted: bool) -> bool:
         case st.For(body=body):
             leaves = has_node((st.Break, st.Return), *body)
             return not leaves and not reaches_node((st.Require, ex.OneOf), *body)
-        case st.Assign(value=value) | st.Return(value) if value is not None:
-            return not isinstance(value.type, IterableType)  # Its consumer is elsewhere.
         case (
-            ex.Quantified()  # also a part of `takewhile` and `dropwhile`
-            | ex.Membership()
-            | ex.Call()
-            | ex.ListComprehension(first_only=True)
-            | ex.Generator(iterable=ex.Range(stop=ex.MinMax()))  # `zip`
-            | ex.Generator(iterable=ex.Slice(is_implicit=True))  # `islice`
-        ):
-            return False
-        case (
-            ex.ListComprehension(type=ListType())
+            ex.ListComprehension(type=ListType(), first_only=False)
             | ex.ListComprehension(operands=ex.OperandUse.AT_ONCE)
             | ex.SetComprehension()
             | ex.MapComprehension()
             | ex.Convert(is_implicit=False)
+            | ex.Convert(exhausts_operand=True)
             | ex.MinMax(operand=ex.ListComprehension())
-            | ex.Sorted()
             | ex.Sum(ex.ListComprehension())
+            | ex.Sorted()
         ):
             return True
+        case (
+            ex.Quantified()  # also a part of `takewhile` and `dropwhile`
+            | ex.Membership()
+            | ex.ListComprehension(first_only=True)
+            | ex.Convert(type=SetType())  # `isdisjoint` and the like
+            | ex.Generator(iterable=ex.Range(stop=ex.MinMax()))  # `zip`
+            | ex.Generator(iterable=ex.Slice(is_implicit=True))  # `islice`
+        ):
+            return False
         case _:
-            return is_exhausted
+            is_statement = not (is_expr(node) or isinstance(node, ex.Generator))
+            return is_exhausted or is_statement
+
+
+def _repeated_parts(node: Node) -> Sequence[Node]:
+    """Return what a loop or comprehension runs for each item; nothing for another node."""
+    match node:
+        case st.For(body=body):
+            return body
+        case (
+            ex.ListComprehension(generators=(first, *_))
+            | ex.SetComprehension(generators=(first, *_))
+            | ex.MapComprehension(generators=(first, *_))
+        ):
+            return [*first.conditions, *(child for child in children(node) if child is not first)]
+        case _:
+            return ()
 
 
 def _may_raise_later(items: Expr) -> bool:

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-pytestmark = pytest.mark.thorough_except("test_a_harmless_choice_in_chain_is_compiled")
+pytestmark = pytest.mark.thorough_except("test_a_harmless_choice_is_compiled")
 
 SPEC = """
+from collections.abc import Iterable
 from itertools import chain, islice
 from typing import Annotated, Final
 from annotated_types import Interval, MaxLen
 from modelcheck import Spec, action, final, invariant, oneof, require
 N: Final[int] = 2
 Small = Annotated[int, Interval(ge=0, le=3)]
+def has_one(items: Iterable[int]) -> bool:
+    return any(item == 1 for item in items)
 class S(Spec):
     terms: Annotated[list[Small], MaxLen(3)] = [1]
     is_done: bool = False
@@ -37,6 +40,9 @@ RAISE_LATER = [
     f"self.is_done = list(islice({TERMS}, 1)) == [1]",
     f"self.is_done = any(term == 1 for _, term in enumerate({TERMS}))",
     f"self.is_done = 0 in chain([0], {TERMS})",
+    f"self.is_done = not {{1}}.isdisjoint({TERMS})",
+    f"self.is_done = 1 in ({TERMS} if self.terms else (i for i in range(2)))",
+    f"self.is_done = has_one({TERMS})",
 ]
 
 
@@ -63,10 +69,14 @@ def test_a_later_choice_without_options_hides_no_violation(mc, spec, body, comma
         "self.is_done = 0 in chain([0], (oneof([0, 1]) for _ in range(3)))",
         f"self.is_done = sum(chain([0], {CHOICES})) == 0",
         f"self.is_done = 0 in chain([0], list({CHOICES}))",
+        f"self.is_done = 0 in [*{CHOICES}]",
+        f"self.is_done = sum(chain([self.terms[0]], {CHOICES})) == 0",
+        f"self.is_done = 0 in {{1}}.union({CHOICES})",
+        f"self.is_done = any(x == 0 for x in {CHOICES})",
         f"kept = [0]; kept.extend({CHOICES}); self.is_done = kept[1] == 0",
     ],
 )
-def test_a_harmless_choice_in_chain_is_compiled(mc, spec, body):
+def test_a_harmless_choice_is_compiled(mc, spec, body):
     assert mc("dump", spec(body)).code == 0
 
 
@@ -88,7 +98,7 @@ def test_an_error_in_a_later_item_gives_no_false_proof(mc, spec, body, options):
 def test_a_withheld_proof_names_the_generator(mc, spec, body):
     done = mc("prove --property intact", spec(body))
     assert "inconclusive intact" in done.flat
-    assert "the generator in line 14 may raise for an item that Python never asks for" in done.flat
+    assert "the generator in line 17 may raise for an item that Python never asks for" in done.flat
 
 
 @pytest.mark.parametrize("body", RAISE_LATER)
@@ -104,6 +114,7 @@ def test_bmc_searches_without_z3(mc, spec, body):
         f"self.is_done = any(term == 1 for term in {TERMS})",
         f"self.is_done = any(term == 1 for _, term in enumerate(list({TERMS})))",
         "self.is_done = self.terms[1] in chain([0], (x for x, _ in zip(self.terms, [0])))",
+        f"self.is_done = 1 in [*{TERMS}]",
         # The fix that the report suggests.
         "self.is_done = 0 in chain([0], (self.terms[i] for i in range(3) if i < len(self.terms)))",
     ],

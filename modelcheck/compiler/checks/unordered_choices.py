@@ -14,8 +14,8 @@ order for the elements of a set, so in another engine the second choice could be
 element, and the trace would not replay.  To stay compiled, a spec can write `oneof(subsets(...))`,
 or iterate over the sort with a condition.
 
-`check_prefetching` uses the same bounds for another choice that CPython may never make: one in an
-operand of `chain` (MC159).  See `passes/prefetched_generators.py`.
+`check_prefetching` uses the same bounds for another choice that CPython may never make: one in a
+prefetched generator (MC159).  See `passes/prefetched_generators.py`.
 
 Rejected: recording choices by element would add a second trace format for a rare case.
 

@@ -284,12 +284,14 @@ class DictKeywords(InvalidBuiltinArguments):
 
 
 class PrefetchedChoice(InvalidBuiltinArguments):
-    """A generator in `chain` has a choice that may lack options, and that CPython may not reach."""
+    """A prefetched generator has a choice that may lack options, and that CPython may not reach."""
 
-    message_template = "cannot compile a generator in `chain` whose choice may have no options"
-    help_template = "use the operands one by one, as in `any(... for x in xs) or any(...)`"
+    message_template = (
+        "cannot compile a choice that may be empty, in a generator that may stop early"
+    )
+    help_template = "put the generator directly in its loop, `any` or `all`"
 
-    word: str = "chain"
+    word: str = ""
     takes: str = ""
 
 

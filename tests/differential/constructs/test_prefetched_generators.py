@@ -27,6 +27,11 @@ ITERATORS = (
     "chain([1], {0})",
     "chain({0}, [1])",
     "chain.from_iterable([x] for x in {0})",
+    "chain.from_iterable([{0}])",
+    "chain.from_iterable({0} for _ in range(2))",
+    "({0} if self.xs else (y for y in range(2)))",
+    "self.CASE_each({0})",
+    "[*{0}]",
     "(y for _, y in enumerate({0}))",
     "(y for _, y in zip([1], {0}))",
     "(y for y, _ in zip({0}, [1]))",
@@ -45,6 +50,12 @@ CONSUMERS = (
     "self.out = max({0}, default=0)",
     "self.out = int(any(x >= 0 for x in {0}))",
     "self.out = int(1 in {0})",
+    "self.out = int(self.CASE_has({0}))",
+    "self.out = int({{0, 1}}.isdisjoint({0}))",
+    "self.out = int({{2}}.issuperset({0}))",
+    "self.out = int({{0}}.issubset({0}))",
+    "self.out = len({{0}}.intersection({0}))",
+    "self.out = len({{0}}.union({0}))",
     "self.out = next((x for x in {0}), 5)",
     "self.out = sum(2 // (x - 1) for x in {0})",
     "for x in {0}:\n        self.out = x",
@@ -54,16 +65,23 @@ CONSUMERS = (
     "for x in {0}:\n        self.out = 2 // (x - 1)",
     "kept = [0]\n    kept.extend({0})\n    self.out = len(kept)",
 )
+HELPERS = {
+    "CASE_has": "def CASE_has(self, items: Iterable[int]):\n    return any(x < 2 for x in items)",
+    "CASE_each": "def CASE_each(self, items: Iterable[int]):\n    for x in items:\n        yield x",
+}
 LISTS = ("[]", "[0]", "[1]", "[0, 1]", "[2, 0]", "[0, 1, 2]", "[1, 1, 0, 2]")
 
 
 def agreements(bodies, stages) -> int:
     """Assert that no stage disagrees on the actions with these bodies, and count the others."""
-    cases = {
-        f"case{number}": f"@action\ndef case{number}(self) -> None:\n    {body}"
-        for number, body in enumerate(bodies)
-    }
-    batch = generate_batch(GRAMMARS["operations"], "", 0)
+    cases = {}
+    for number, body in enumerate(bodies):
+        helpers = [text for name, text in HELPERS.items() if name in body]
+        text = "\n".join([f"@action\ndef CASE(self) -> None:\n    {body}", *helpers])
+        cases[f"case{number}"] = text.replace("CASE", f"case{number}")
+    grammar = GRAMMARS["operations"]
+    header = f"from collections.abc import Iterable\n{grammar.header}"
+    batch = generate_batch(replace(grammar, header=header), "", 0)
     states = tuple({**batch.states[0], "xs": items} for items in LISTS)
     results = [*check_batch(replace(batch, cases=cases, states=states), stages)]
     wrong = [
@@ -91,7 +109,7 @@ def test_each_consumer_agrees_with_cpython(iterator, generator):
         bodies = [body for body in bodies if not body.endswith(("break", "return"))]
     compared += agreements(bodies, ["every-size"])
     # Of the functions, only `chain` compiles with a choice.
-    assert compared or (generator == "no options" and "chain" not in iterator)
+    assert compared or (generator == "no options" and "chain(" not in iterator)
 
 
 @needs_tlc

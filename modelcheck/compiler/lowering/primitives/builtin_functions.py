@@ -277,7 +277,9 @@ def _copy(items: Expr, type_: ty.SetType | ty.ListType | ty.MapType, span: Span)
     A generated call, as for `[*items]`, stands in the place of its argument.  It does copy, but
     counts as implicit: that is safe, and decides which loops are fused, and so released digests.
     """
-    return ex.Convert(items, type_, span=span, is_implicit=span == items.span)
+    return ex.Convert(
+        items, type_, span=span, is_implicit=span == items.span, exhausts_operand=True
+    )
 
 
 def _set_constructor_lowering(*, frozen: bool) -> CallLowering:

@@ -41,7 +41,10 @@ def _lower_as_set(
         raise LoweringError(hidden_search(items.span))
     type_ = SetType(element_type(items.type))
     check_hashable(type_.element, "a member of a set", items)
-    return ex.Convert(items, type_, span=items.span, is_implicit=True), type_
+    members = ex.Convert(
+        items, type_, span=items.span, is_implicit=True, exhausts_operand=not stops_early
+    )
+    return members, type_
 
 
 def _method_name(node: ast.Call) -> str:
