@@ -26,7 +26,7 @@ Tests: `tests/differential/constructs/test_prefetched_generators.py`.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from modelcheck.ir import expr as ex
@@ -46,18 +46,25 @@ _CONSUMERS: Final = (
 
 def fallible_prefetches(function: st.Function) -> list[Expr]:
     """Return the prefetched generators of a function that may raise; its callees are left out."""
-    return [*filter(_may_raise_later, prefetched_generators(function, stops_at_errors=False))]
+    return [*filter(_may_raise_later, prefetched_generators(function, _may_disable))]
 
 
-def prefetched_generators(function: st.Function, *, stops_at_errors: bool) -> Iterator[Expr]:
+def _may_disable(code: Sequence[Node]) -> bool:
+    return reaches_node((st.Require, ex.OneOf), *code)
+
+
+def prefetched_generators(
+    function: st.Function, may_abort: Callable[[Sequence[Node]], bool]
+) -> Iterator[Expr]:
     """Yield the prefetched generators of a function.
 
-    With `stops_at_errors`, a loop that may raise counts as one that may stop early.
+    A loop also counts as stopping early if `may_abort` is true of what it repeats.  An iteration
+    that disables the step hides a later item's error, and one that raises hides its empty choice.
     """
 
     def visit(node: Node, *, is_exhausted: bool) -> Iterator[Expr]:
         exhausts = _exhausts_operands(node, is_exhausted=is_exhausted)
-        exhausts = exhausts and not (stops_at_errors and may_raise(_repeated_parts(node)))
+        exhausts = exhausts and not may_abort(_repeated_parts(node))
         for child in children(node):
             is_stored = _is_iterator(child) and not isinstance(node, _CONSUMERS)
             reaches_end = exhausts and not is_stored
@@ -85,8 +92,7 @@ def _exhausts_operands(node: Node, *, is_exhausted: bool) -> bool:
     """
     match node:
         case st.For(body=body):
-            leaves = has_node((st.Break, st.Return), *body)
-            return not leaves and not reaches_node((st.Require, ex.OneOf), *body)
+            return not has_node((st.Break, st.Return), *body)
         case (
             ex.ListComprehension(type=ListType(), first_only=False)
             | ex.ListComprehension(operands=ex.OperandUse.AT_ONCE)

@@ -86,7 +86,7 @@ class ChoiceCheck:
     def check_prefetching(self, call_graph: CallGraph) -> Iterator[Diagnostic]:
         """Report each prefetched generator of the steps whose choice may have no options."""
         for function in call_graph.reachable(*self.steps):
-            for generator in prefetched_generators(function, stops_at_errors=True):
+            for generator in prefetched_generators(function, may_abort=may_raise):
                 if self._may_disable(*lazy_parts(generator)):
                     yield PrefetchedChoice(span=generator.span)
 

@@ -58,6 +58,7 @@ CONSUMERS = (
     "self.out = len({{0}}.union({0}))",
     "self.out = next((x for x in {0}), 5)",
     "self.out = sum(2 // (x - 1) for x in {0})",
+    "self.out = sum(oneof(range(x)) for x in {0})",
     "for x in {0}:\n        self.out = x",
     "for x in {0}:\n        self.out = x\n        break",
     "for x in {0}:\n        self.out = x\n        if x:\n            return",
