@@ -59,12 +59,14 @@ SPELLING_FIELDS = {
     "For": {"has_inline_generator"},
     "ListComprehension": {"operands"},
     "MaybeImplicit": {"is_implicit"},
-    **{name: {"is_implicit"} for name in ("Convert", "Slice", "Reversed", "MapComprehension")},
+    "Convert": {"is_implicit", "exhausts_operand"},
+    **{name: {"is_implicit"} for name in ("Slice", "Reversed", "MapComprehension")},
 }
 """How a node was written.  A tag's effect is the filter in a parameter's domain, which the digest
 covers, and a declared count only lets a proof assume it.  An `if` in a formula has the truth value
 of its two implications.  A generator's origin only decides whether its loop is fused or refused,
-and so does that of a copy.  Released stores have none of these."""
+and so does that of a copy, or whether a proof needs `evaluation`.  Released stores have none of
+these."""
 
 EMPTY = Module(
     name="Empty",
