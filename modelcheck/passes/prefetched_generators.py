@@ -15,7 +15,7 @@ If `terms` is as short as `log`, the IR raises, and CPython goes on.  Each engin
 - TLC may stop with an error.
 
 A prefetched choice without options would disable the step, which no engine can notice.  So
-`compiler/checks/unordered_choices.py` refuses to compile it.
+machine code, the formulas of one size and the export refuse a spec with a `prefetched_choice`.
 
 A generator counts as prefetched unless it is in a lazy position, or known to be read to its end.
 
@@ -26,16 +26,28 @@ Tests: `tests/differential/constructs/test_prefetched_generators.py`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from collections.abc import Callable, Collection, Iterator, Sequence
+from typing import Final, NamedTuple
 
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
-from modelcheck.ir.traversal import Node, children, has_node, is_expr, reaches_node
+from modelcheck.ir.graph_search import depth_first
+from modelcheck.ir.module import Module
+from modelcheck.ir.traversal import (
+    Node,
+    callees_in,
+    children,
+    has_node,
+    is_expr,
+    reaches_node,
+    walk_function,
+)
 from modelcheck.ir.types import IterableType, ListType, SetType
 from modelcheck.passes.expr_properties import is_generator_expression
 from modelcheck.passes.fallible_searches import lazy_parts, may_raise
+from modelcheck.passes.option_counts import OptionCounts
+from modelcheck.source.span import Span
 
 _CONSUMERS: Final = (
     *(st.For, ex.Generator, ex.Conditional, ex.Convert, ex.Sorted),
@@ -44,16 +56,35 @@ _CONSUMERS: Final = (
 """The nodes that read an iterator or hand it to their parent.  Any other may store it."""
 
 
+class PrefetchedChoice(NamedTuple):
+    """A prefetched generator whose choice may have no options, and the words for its refusal."""
+
+    span: Span
+    what: str = "a choice that may be empty, in a generator that may stop early"
+    advice: str = "put the generator directly in its loop, `any` or `all`"
+
+
+def prefetched_choice(module: Module, symbolic: Collection[str] = ()) -> PrefetchedChoice | None:
+    """Return the first such generator of any step; the constants `symbolic` may have any value."""
+    steps = module.transition_functions()
+    counts = OptionCounts(steps, symbolic)
+    for function in depth_first(steps, lambda caller: callees_in(walk_function(caller)), id):
+        for generator in _prefetched_generators(function, may_raise):
+            if counts.may_disable(*lazy_parts(generator)):
+                return PrefetchedChoice(generator.span)
+    return None
+
+
 def fallible_prefetches(function: st.Function) -> list[Expr]:
     """Return the prefetched generators of a function that may raise; its callees are left out."""
-    return [*filter(_may_raise_later, prefetched_generators(function, _may_disable))]
+    return [*filter(_may_raise_later, _prefetched_generators(function, _may_disable))]
 
 
 def _may_disable(code: Sequence[Node]) -> bool:
     return reaches_node((st.Require, ex.OneOf), *code)
 
 
-def prefetched_generators(
+def _prefetched_generators(
     function: st.Function, may_abort: Callable[[Sequence[Node]], bool]
 ) -> Iterator[Expr]:
     """Yield the prefetched generators of a function.

@@ -17,6 +17,7 @@ from modelcheck.ir.monotonic import has_monotonic_parameter
 from modelcheck.ir.stmt import Function
 from modelcheck.ir.traversal import Node, walk
 from modelcheck.passes.normal_form import function_as_expression, normalise
+from modelcheck.passes.prefetched_generators import prefetched_choice
 from modelcheck.source.frozen import frozen
 from modelcheck.tla import claims, state_machine
 from modelcheck.tla.constants import (
@@ -45,7 +46,7 @@ from modelcheck.tla.scope import TlaScope
 from modelcheck.tla.syntax import fill_names, module_name, render_lines
 from modelcheck.tla.total_maps import field_total_depths
 from modelcheck.tla.union_representation import Encoding, choose_encoding
-from modelcheck.tla.value_encoding import build_value_encoding
+from modelcheck.tla.value_encoding import build_value_encoding, unsupported_error
 
 GENERATED_MARKER: Final = "Written by `mc export`, which replaces this file."
 """Marks every generated file; in a module, it follows the closing line."""
@@ -94,6 +95,8 @@ def export_module(
     With `is_strict`, TLC also evaluates the values that an action computes and does not use.
     Raises: `SpecError` (MC610) for a construct that TLA+ cannot express.
     """
+    if choice := prefetched_choice(module):
+        raise unsupported_error(choice.span, choice.what, choice.advice)
     encoding = encoding or choose_encoding(module)
     context = _create_context(module, docs or {}, frozenset(false_assumptions), encoding)
     if is_strict:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-pytestmark = pytest.mark.thorough_except("test_a_harmless_choice_is_compiled")
+pytestmark = pytest.mark.thorough_except("test_a_harmless_choice_is_accepted")
 
 SPEC = """
 from collections.abc import Iterable
@@ -51,16 +51,26 @@ def spec(write):
     return lambda body: write("spec.py", SPEC.format(body=body))
 
 
+@pytest.mark.parametrize("command", ["check", "bmc", "prove"])
+def test_a_choice_that_next_does_not_reach_hides_no_violation(mc, spec, command):
+    done = mc(f"{command} --cross-check off", spec(f"self.is_done = next({CHOICES}) == 0"))
+    assert "violated idle" in done.flat
+
+
 @pytest.mark.parametrize(
-    "body", [f"self.is_done = next({CHOICES}) == 0", f"self.is_done = 0 in chain([0], {CHOICES})"]
+    "test", [f"0 in chain([0], {CHOICES})", f"not {{0}}.isdisjoint({CHOICES})"]
 )
-@pytest.mark.parametrize("command", ["check --keep-going", "bmc", "prove"])
-def test_a_later_choice_without_options_hides_no_violation(mc, spec, body, command):
-    done = mc(f"{command} --cross-check off", spec(body))
-    if "chain" in body and command != "check --keep-going":
-        assert (done.code, "MC159" in done.flat) == (150, True)
-    else:
-        assert "violated idle" in done.flat
+def test_a_prefetched_choice_is_checked_in_python_and_refused_elsewhere(mc, spec, test):
+    # With a list, the spec has the same digest.  Its code must not come from the cache.
+    listed = spec(f"self.is_done = {test.replace(CHOICES, f'list({CHOICES})')}")
+    assert "holds idle" in mc("check --cross-check off --engine native", listed).flat
+    path = spec(f"self.is_done = {test}")
+    assert "violated idle" in mc("check --cross-check off", path).flat
+    assert "violated idle" in mc("simulate", path).flat
+    for command in ("check --engine native", "bmc", "prove --property intact", "export"):
+        done = mc(command, path)
+        assert done.code != 0
+        assert "a choice that may be empty" in done.flat, command
 
 
 @pytest.mark.parametrize(
@@ -76,14 +86,14 @@ def test_a_later_choice_without_options_hides_no_violation(mc, spec, body, comma
         f"kept = [0]; kept.extend({CHOICES}); self.is_done = kept[1] == 0",
     ],
 )
-def test_a_harmless_choice_is_compiled(mc, spec, body):
-    assert mc("dump", spec(body)).code == 0
+def test_a_harmless_choice_is_accepted(mc, spec, body):
+    assert mc("export", spec(body)).code == 0
 
 
 def test_a_symbolic_parameter_may_leave_a_choice_in_chain_without_options(mc, spec):
     path = spec("self.is_done = 0 in chain([0], (oneof(range(N)) for _ in range(3)))")
-    assert mc("dump", path).code == 0
-    assert "MC159" in mc("prove --for-all N", path).flat
+    assert "proved intact" in mc("prove --property intact", path).flat
+    assert "a choice that may be empty" in mc("prove --for-all N --property intact", path).flat
 
 
 @pytest.mark.parametrize("body", RAISE_LATER)
@@ -126,3 +136,13 @@ def test_a_generator_that_loses_no_step_keeps_its_proof(mc, spec, body):
 def test_the_export_warns_of_the_error(mc, spec):
     assert "TLC may stop" in mc("export", spec(RAISE_LATER[0])).flat
     assert "TLC may stop" not in mc("export", spec("self.is_done = True")).flat
+
+
+def test_a_proof_for_every_size_of_a_sort_accepts_a_prefetched_choice(mc, write):
+    text = SPEC.format(body="self.is_done = has_one(oneof(self.counts[p]) for p in Node)")
+    text = text.replace("import Spec,", "import Spec, Symmetric,")
+    text = text.replace("class S(Spec):", "class Node(Symmetric, size=2): ...\nclass S(Spec):")
+    field = "counts: dict[Node, set[int]] = {p: {1} for p in Node}"
+    path = write("spec.py", text.replace("terms: Annotated[list[Small], MaxLen(3)] = [1]", field))
+    assert "a choice that may be empty" in mc("export", path).flat
+    assert "proved intact" in mc("prove --for-all Node --property intact", path).flat

@@ -12,7 +12,6 @@ from modelcheck.compiler.checks.counter_zero_entries import find_zero_counts
 from modelcheck.compiler.checks.dataflow import ForwardAnalysis
 from modelcheck.compiler.checks.iteration_order import check_order_independence
 from modelcheck.compiler.checks.loop_commutativity import find_symmetry_breaks
-from modelcheck.compiler.checks.unordered_choices import ChoiceCheck
 from modelcheck.compiler.lowering.core.enumerable import MAX_BINDINGS
 from modelcheck.ir import stmt as st
 from modelcheck.ir.bit_width import SATURATION_LIMIT, cardinality
@@ -45,8 +44,8 @@ def run_checks(
 ) -> tuple[Diagnostic, ...]:
     """Return the diagnostics of all static checks, in source order.
 
-    The codes are MC159, MC180 to MC199 except MC192, MC205, MC206 and, with `limits_bindings`,
-    MC229, from which actions are exempt without `lists_actions`.  `aliases` are the diagnostics of
+    The codes are MC180 to MC199 except MC192, MC205, MC206 and, with `limits_bindings`, MC229,
+    from which actions are exempt without `lists_actions`.  `aliases` are the diagnostics of
     `check_aliasing`, which the caller needs first, to decide whether to rewrite the module.
     Cost: each body is analysed once per call path, and to a fixpoint in loops.
     """
@@ -56,7 +55,6 @@ def run_checks(
         *(_check_binding_limit(module, lists_actions=lists_actions) if limits_bindings else ()),
         *check_order_independence(module, call_graph),
         *find_symmetry_breaks(module, call_graph),
-        *ChoiceCheck(module.transition_functions()).check_prefetching(call_graph),
         *find_zero_counts(module, libraries),
         *check_type_overlap(module, call_graph),
         *check_identity(module, call_graph),

@@ -14,9 +14,6 @@ order for the elements of a set, so in another engine the second choice could be
 element, and the trace would not replay.  To stay compiled, a spec can write `oneof(subsets(...))`,
 or iterate over the sort with a condition.
 
-`check_prefetching` uses the same bounds for another choice that CPython may never make: one in a
-prefetched generator (MC159).  See `passes/prefetched_generators.py`.
-
 Rejected: recording choices by element would add a second trace format for a rare case.
 
 Tests: `tests/verdicts/test_unordered_choices.py`.
@@ -24,24 +21,19 @@ Tests: `tests/verdicts/test_unordered_choices.py`.
 
 from __future__ import annotations
 
-import math
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import TypeAlias
 
-from modelcheck.compiler.checks.call_graph import CallGraph, format_root
 from modelcheck.ir import expr as ex
 from modelcheck.ir import types as ty
 from modelcheck.ir.expr import Expr
 from modelcheck.ir.iteration_order import has_defined_order
-from modelcheck.ir.stmt import FieldPlace, Function
-from modelcheck.ir.traversal import Node, find_nodes, generator_targets, walk_with_callees
-from modelcheck.ir.writes import writes
+from modelcheck.ir.traversal import Node, find_nodes, generator_targets
 from modelcheck.loader.errors.checks import ChoiceInUnordered
-from modelcheck.loader.errors.expressions import PrefetchedChoice
 from modelcheck.passes.expr_properties import may_choose, uses_any_local
 from modelcheck.passes.fallible_searches import lazy_parts, may_raise
-from modelcheck.passes.prefetched_generators import prefetched_generators
+from modelcheck.passes.option_counts import OptionCounts
 from modelcheck.source.diagnostic import Diagnostic
 from modelcheck.source.span import Span
 
@@ -51,13 +43,8 @@ _Comprehension: TypeAlias = (
 
 
 @dataclass(frozen=True)
-class ChoiceCheck:
+class ChoiceCheck(OptionCounts):
     """The check, with what is known about the values of fields and constants."""
-
-    steps: Sequence[Function] = ()
-    """`@init` and all actions.  Without them, a field may have any value."""
-    symbolic: Collection[str] = ()
-    """The constants that may have any value, as in a proof for every size."""
 
     def check(self, node: Node) -> Iterator[Diagnostic]:
         """Report `node` itself, if it is such a comprehension."""
@@ -81,65 +68,7 @@ class ChoiceCheck:
             return may_choose(repeated)
         uses_element = uses_any_local(repeated, generator_targets(repeated.generators))
         elements_differ = uses_element or may_raise(lazy_parts(first_iterable))
-        return elements_differ and self._may_disable(repeated) and _may_stop_early(repeated)
-
-    def check_prefetching(self, call_graph: CallGraph) -> Iterator[Diagnostic]:
-        """Report each prefetched generator of the steps whose choice may have no options."""
-        for function in call_graph.reachable(*self.steps):
-            for generator in prefetched_generators(function, may_abort=may_raise):
-                if self._may_disable(*lazy_parts(generator)):
-                    yield PrefetchedChoice(span=generator.span)
-
-    def _may_disable(self, *code: Node) -> bool:
-        return any(
-            isinstance(node, ex.OneOf) and self.lower_bound(node.options) < 1
-            for node in walk_with_callees(*code)
-        )
-
-    def lower_bound(self, expr: Expr) -> float:
-        """Return a lower bound of an integer, or of the size of a collection."""
-        match expr:
-            case ex.Constant(name) if name in self.symbolic:
-                return -math.inf
-            case ex.Literal(int(value)) | ex.Constant(value=int(value)):
-                return value
-            case (
-                ex.Domain()
-                | ex.Subsets(minimum=ex.Literal(0), maximum=None)
-                | ex.ListLiteral((_, *_))
-                | ex.SetLiteral((_, *_))
-            ):
-                return 1
-            case ex.Constant(value=tuple(items) | frozenset(items)):
-                return len(items)
-            case ex.Range(ex.Literal(int(start)), stop, ex.Literal(1)):
-                return self.lower_bound(stop) - start
-            case ex.Arith(ex.ArithOp.ADD, left, right):
-                return self.lower_bound(left) + self.lower_bound(right)
-            case ex.Size(operand):
-                return max(0, self.lower_bound(operand))
-            case ex.Convert(operand, ty.SetType() | ty.ListType()) | ex.Sorted(operand):
-                return min(1, self.lower_bound(operand))  # A set drops duplicates.
-            case ex.FieldRead(name):
-                return self._field_lower_bound(name)
-            case _:
-                return -math.inf
-
-    def _field_lower_bound(self, name: str) -> float:
-        """Return the least bound of all that a field is assigned.
-
-        Its declared bounds do not count, since a step may leave them for a while.
-        """
-        without_fields = replace(self, steps=())
-        bounds = (
-            without_fields.lower_bound(write.value)
-            if isinstance(write.place, FieldPlace)
-            else -math.inf
-            for step in self.steps
-            for write in writes(step.body)
-            if format_root(write.place) == f"self.{name}"
-        )
-        return min(bounds, default=-math.inf)
+        return elements_differ and self.may_disable(repeated) and _may_stop_early(repeated)
 
 
 def has_chosen_iterable(node: Node) -> bool:

@@ -283,18 +283,6 @@ class DictKeywords(InvalidBuiltinArguments):
     help_template = "write the entries in a dict literal: `{takes}`"
 
 
-class PrefetchedChoice(InvalidBuiltinArguments):
-    """A prefetched generator has a choice that may lack options, and that CPython may not reach."""
-
-    message_template = (
-        "cannot compile a choice that may be empty, in a generator that may stop early"
-    )
-    help_template = "put the generator directly in its loop, `any` or `all`"
-
-    word: str = ""
-    takes: str = ""
-
-
 class NotAFunction(Rewritable):
     """A name is used as a helper but its definition is not a plain function."""
 

@@ -21,6 +21,7 @@ from modelcheck.ir.writes import written_fields
 from modelcheck.loader.spec_file import load_spec_file
 from modelcheck.passes.fallible_searches import fallible_loops, run_searches_to_end
 from modelcheck.passes.normal_form import normalise
+from modelcheck.passes.prefetched_generators import prefetched_choice
 from modelcheck.runner.iteration_limits import prefetches
 from modelcheck.source.diagnostic import SpecError
 
@@ -67,6 +68,8 @@ class CompiledBatch:
 
     def _without_prefetching(self, name: str, samples: list[Sample]) -> list[Sample]:
         """Return the samples, except where only the IR raises, if the product expects that."""
+        if prefetched_choice(self.module_of(name)):
+            return []  # Every back end that would evaluate it refuses it.
         if not prefetches(self.spec.module, [self._function(name)]):
             return samples
         normal = self.normal_form_of(name)

@@ -42,6 +42,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple, TypeAlias
 
+from modelcheck.engines.native.abi.bailouts import Unsupported
 from modelcheck.engines.native.abi.claim_bits import ClaimBits, assign_claim_bits
 from modelcheck.engines.native.abi.kernel_structs import (
     KernelConfig,
@@ -59,6 +60,7 @@ from modelcheck.host.cache import Cache, cache_key
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.digest import module_digest
 from modelcheck.ir.module import NO_BODY, Module, Typed
+from modelcheck.passes.prefetched_generators import prefetched_choice
 from modelcheck.passes.temporal_analysis import uses_action_predicates
 from modelcheck.source.frozen import frozen
 
@@ -138,6 +140,9 @@ def compile_spec(
 
     Raises: `Unsupported` if the spec cannot be compiled.
     """
+    if choice := prefetched_choice(module):  # The keys of the cache do not show this.
+        reason = f"cannot compile {choice.what}"
+        raise Unsupported(reason, choice.advice, choice.span)
     layout, bits = state_layout(module), assign_claim_bits(module)
     parts = {"actions": _input_of_actions(module), "claims": _input_of_claims(module)}
     digests = {name: module_digest(part) for name, part in parts.items()}

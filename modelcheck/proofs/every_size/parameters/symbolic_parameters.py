@@ -141,7 +141,6 @@ def _raise_if_rejected(
     choices = ChoiceCheck(spec.module.transition_functions(), constants)
     for node in CallGraph().all_nodes(spec.module):
         diagnostics += choices.check(node)
-    diagnostics += choices.check_prefetching(CallGraph())
     diagnostics = diagnostics or [*reject_precomputed_values(spec.file, spec.module, dependencies)]
     diagnostics = diagnostics or [*_reject_folded_constants(spec, dependencies)]
     if diagnostics:

@@ -17,6 +17,7 @@ from modelcheck.ir.graph_search import random_walk
 from modelcheck.ir.stmt import Parameter
 from modelcheck.ir.types import EnumType, SortType, Type
 from modelcheck.ir.values import Value
+from modelcheck.passes.prefetched_generators import prefetched_choice
 from modelcheck.proofs.one_size.encoding import transition_system, type_invariants
 from modelcheck.proofs.one_size.encoding.action_predicates import ActionPredicates
 from modelcheck.proofs.one_size.encoding.environment import (
@@ -164,6 +165,9 @@ class _Encoder:
         check_cancelled: CancellationCheck = never_cancel,
     ) -> None:
         """Declare the state variables; `fixed` has the constant ones' values, by index."""
+        symbolic = {*unknowns.names, *dict(unknowns.definitions)}
+        if choice := prefetched_choice(normal.module, symbolic):
+            raise EncodingError(choice.what, choice.span, rewrite=choice.advice)
         self.normal = normal
         self.fixed = fixed
         self.check_cancelled = check_cancelled
