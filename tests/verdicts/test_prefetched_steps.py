@@ -139,7 +139,7 @@ def test_the_export_warns_of_the_error(mc, spec):
 
 
 def test_a_proof_for_every_size_of_a_sort_accepts_a_prefetched_choice(mc, write):
-    text = SPEC.format(body="self.is_done = has_one(oneof(self.counts[p]) for p in Node)")
+    text = SPEC.format(body="self.is_done = has_one(oneof(self.counts[oneof(Node)]) for _ in [0])")
     text = text.replace("import Spec,", "import Spec, Symmetric,")
     text = text.replace("class S(Spec):", "class Node(Symmetric, size=2): ...\nclass S(Spec):")
     field = "counts: dict[Node, set[int]] = {p: {1} for p in Node}"
