@@ -146,3 +146,27 @@ def test_a_proof_for_every_size_of_a_sort_accepts_a_prefetched_choice(mc, write)
     path = write("spec.py", text.replace("terms: Annotated[list[Small], MaxLen(3)] = [1]", field))
     assert "a choice that may be empty" in mc("export", path).flat
     assert "proved intact" in mc("prove --for-all Node --property intact", path).flat
+
+
+@pytest.mark.parametrize(("is_done", "verdict"), [(True, "holds"), (False, "violated")])
+def test_a_refinement_sees_the_step_of_an_abstract_spec(mc, write, is_done, verdict):
+    text = SPEC.format(body=f"self.is_done = 0 in chain([0], {CHOICES})")
+    text = text.replace("oneof, require", "oneof, refines")
+    text = text.replace("@action", '@action(fair="weak")')
+    concrete = f"""
+class Concrete(Spec):
+    is_done: bool = False
+    @action(fair="weak")
+    def go(self) -> None:
+        self.is_done = {is_done}
+    @final
+    def may_stop(self) -> bool:
+        return True
+    @refines(S, fair=True)
+    def mapping(self, abstract: S) -> None:
+        abstract.terms = [1]
+        abstract.is_done = self.is_done
+        abstract.is_broken = False
+"""
+    done = mc("check --cross-check off", f"{write('spec.py', text + concrete)}::Concrete")
+    assert f"{verdict} mapping" in done.flat

@@ -140,7 +140,9 @@ def compile_spec(
 
     Raises: `Unsupported` if the spec cannot be compiled.
     """
-    if choice := prefetched_choice(module):  # The keys of the cache do not show this.
+    specs = (module, *(refinement.abstract for refinement in module.refinements))
+    # The keys of the cache do not show this, so it cannot wait for code generation.
+    if choice := next(filter(None, map(prefetched_choice, specs)), None):
         reason = f"cannot compile {choice.what}"
         raise Unsupported(reason, choice.advice, choice.span)
     layout, bits = state_layout(module), assign_claim_bits(module)
