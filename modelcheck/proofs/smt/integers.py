@@ -146,6 +146,24 @@ def less_or_equal(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -
     return smt.neg(numbers.less(right, left))
 
 
+def known_at_most(number: SymbolicInt, limit: SymbolicInt) -> SymbolicInt:
+    """Narrow the interval of `number`.
+
+    Requires: `number <= limit` in every state.
+    """
+    highs = [high for high in (number.high, limit.high) if high is not None]
+    return SymbolicInt(number.term, number.low, min(highs, default=None))
+
+
+def known_at_least(number: SymbolicInt, limit: SymbolicInt) -> SymbolicInt:
+    """Narrow the interval of `number`.
+
+    Requires: `number >= limit` in every state.
+    """
+    lows = [low for low in (number.low, limit.low) if low is not None]
+    return SymbolicInt(number.term, max(lows, default=None), number.high)
+
+
 def balanced_sum(numbers: IntEncoding, summands: Sequence[SymbolicInt]) -> SymbolicInt:
     """Encode a sum as a balanced adder tree, which keeps most bit-vectors narrow."""
     level = list(summands) or [concrete(0)]

@@ -28,7 +28,13 @@ from modelcheck.proofs.one_size.values.algebra import (
     check_unrollable,
 )
 from modelcheck.proofs.one_size.values.types import Guarded, Symbolic
-from modelcheck.proofs.smt.integers import SymbolicInt, balanced_sum, concrete
+from modelcheck.proofs.smt.integers import (
+    SymbolicInt,
+    balanced_sum,
+    concrete,
+    known_at_least,
+    known_at_most,
+)
 from modelcheck.proofs.smt.terms import Formula, conj, conj_all, disj, disj_all, neg
 from modelcheck.semantics.interpreter.domains import enumerate_type
 
@@ -468,6 +474,11 @@ def _evaluate_min_max(expr: ex.MinMax, env: SymbolicEnv) -> Symbolic:
         is_better = algebra.less(*pair, or_equal=False)
         best = algebra.ite(conj(guard, disj(neg(is_nonempty), is_better)), item, best)
         is_nonempty = disj(is_nonempty, guard)
+    # An item that is always present bounds the result, so `range(min(n, 3))` can be unrolled.
+    narrow = known_at_most if expr.extremum is ex.Extremum.MIN else known_at_least
+    for guard, item in items:
+        if guard is True and isinstance(best, SymbolicInt) and isinstance(item, SymbolicInt):
+            best = narrow(best, item)
     return operators.unwrap_or(best, is_nonempty, default, env, expr.type)
 
 
