@@ -39,6 +39,7 @@ from modelcheck.proofs.one_size.encoding.encoder import encode_for_reachable_sta
 from modelcheck.proofs.one_size.encoding.finite_fields import FiniteFields
 from modelcheck.proofs.one_size.encoding.transition_system import SymbolicSystem
 from modelcheck.proofs.one_size.values.algebra import EncodingError
+from modelcheck.proofs.smt.cancellation import never_cancel
 from modelcheck.proofs.smt.integers import BitVectorEncoding, IntEncoding, UnboundedIntEncoding
 from modelcheck.source.diagnostic import SpecError
 
@@ -112,7 +113,9 @@ def encode_generated(generated: GeneratedSpec, folder: Path, number: int) -> Sym
     """Encode a generated spec in one of three ways, depending on `number`."""
     path = folder / "generated.py"
     path.write_text(generated.text, encoding="utf-8")
-    normal = normalise(lower(load_spec_file(path, {}), generated.name).module)
+    declared = normalise(lower(load_spec_file(path, {}), generated.name).module)
+    # A `str` that the spec takes apart is a list without a declared bound.
+    normal = FiniteFields(declared, bounds_integers=False).with_initial_states(never_cancel).normal
     if number % SLOW_CHECK_INTERVAL == 0:
         return encode_for_reachable_states(normal, BitVectorEncoding(), 12).build_system(normal)
     return encode_system(normal, BitVectorEncoding() if number % 2 else UnboundedIntEncoding())
