@@ -148,6 +148,18 @@ def test_a_proof_for_every_size_of_a_sort_accepts_a_prefetched_choice(mc, write)
     assert "proved intact" in mc("prove --for-all Node --property intact", path).flat
 
 
+def test_a_proof_for_every_size_of_a_sort_sees_the_step_of_an_empty_choice(mc, write):
+    text = SPEC.format(body="self.is_done = has_one(chain([1], (oneof(self.counts) for _ in [0])))")
+    text = text.replace("import Spec,", "import Spec, Symmetric,")
+    text = text.replace("class S(Spec):", "class Node(Symmetric, size=2): ...\nclass S(Spec):")
+    fields = "counts: set[int] = set()\n    nodes: set[Node] = set()"
+    path = write("spec.py", text.replace("terms: Annotated[list[Small], MaxLen(3)] = [1]", fields))
+    assert "a choice that may be empty" in mc("export", path).flat
+    assert (
+        "violated idle" in mc("prove --cross-check off --for-all Node --property idle", path).flat
+    )
+
+
 @pytest.mark.parametrize(("is_done", "verdict"), [(True, "holds"), (False, "violated")])
 def test_a_refinement_sees_the_step_of_an_abstract_spec(mc, write, is_done, verdict):
     text = SPEC.format(body=f"self.is_done = 0 in chain([0], {CHOICES})")

@@ -69,7 +69,7 @@ class CompiledBatch:
     def _without_prefetching(self, name: str, samples: list[Sample]) -> list[Sample]:
         """Return the samples, except where only the IR raises, if the product expects that."""
         if prefetched_choice(self.module_of(name)):
-            return []  # Every back end that would evaluate it refuses it.
+            return []  # Only proofs for every size of a sort accept it.
         if not prefetches(self.spec.module, [self._function(name)]):
             return samples
         normal = self.normal_form_of(name)
