@@ -147,7 +147,7 @@ def less_or_equal(numbers: IntEncoding, left: SymbolicInt, right: SymbolicInt) -
 
 
 def known_at_most(number: SymbolicInt, limit: SymbolicInt) -> SymbolicInt:
-    """Narrow the interval of `number`.
+    """Lower the upper bound of `number` to that of `limit`.
 
     Requires: `number <= limit` in every state.
     """
@@ -156,7 +156,7 @@ def known_at_most(number: SymbolicInt, limit: SymbolicInt) -> SymbolicInt:
 
 
 def known_at_least(number: SymbolicInt, limit: SymbolicInt) -> SymbolicInt:
-    """Narrow the interval of `number`.
+    """Raise the lower bound of `number` to that of `limit`.
 
     Requires: `number >= limit` in every state.
     """

@@ -129,7 +129,10 @@ class SymbolicEnv:
             self.side_conditions.input_constraints.append(limit)
 
     def fresh_int(self, name_hint: str, low: int | None, high: int | None) -> SymbolicInt:
-        """Declare a fresh integer input within the bounds."""
+        """Declare a fresh integer input within the bounds.
+
+        Requires: the bounds admit a value, since they hold on every path.
+        """
         name = f"{self.side_conditions.prefix}{name_hint}#{len(self.side_conditions.inputs)}"
         term, number = self.algebra.numbers.declare_variable(name, low, high)
         self.side_conditions.input_constraints.append(

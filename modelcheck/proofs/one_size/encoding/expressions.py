@@ -551,8 +551,10 @@ def _encode_choice(expr: Expr, type_: Type, env: SymbolicEnv) -> Symbolic:
     algebra = env.algebra
     value = evaluate_iterable(expr, env)
     if isinstance(value, types.SymbolicRange):
-        high = None if value.stop.high is None else value.stop.high - 1
-        chosen = env.fresh_int("choice", value.start.low, high)
+        low, high = value.start.low, None if value.stop.high is None else value.stop.high - 1
+        if low is not None and high is not None:
+            high = max(low, high)  # An empty range must disable only this path.
+        chosen = env.fresh_int("choice", low, high)
         env.constrain_choice(algebra.contains(value, chosen))
         return chosen
     items = types.possible_cases(algebra.elements(value))

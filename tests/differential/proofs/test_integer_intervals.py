@@ -1,4 +1,4 @@
-"""The interval of an encoded `min` or `max` is narrow enough to unroll, and loses no value."""
+"""The interval of an encoded integer is narrow enough to unroll, and loses no value or step."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from annotated_types import Interval
 from modelcheck import Spec, action, init, oneof
 Wide = Annotated[int, Interval(ge=-20000, le=20000)]
 class S(Spec):
-    n: Wide = 0
+    n: TYPE = 0
     out: Wide = 0
     @init
     def choose(self) -> None:
@@ -36,6 +36,7 @@ NARROW = [
     "len(list(range(min(max(self.n, -1), 2))))",
     "sum(range(2, -2, min(max(self.n, -2), 1) or 1))",
     "max(min(self.n, 3), -4) * 100",
+    "min(self.n, 3) - max(self.n, -3)",
 ]
 # An item that may be absent, or a default, is no bound.
 WIDE = [
@@ -43,14 +44,29 @@ WIDE = [
     "max(x for x in (-3, self.n) if x == self.n) - 1",
     "min((x for x in [3] if self.n < 0), default=self.n) + 1",
     "max((x for x in [self.n] if x < 0), default=3) - 1",
-    "min(self.n, 3) - max(self.n, -3)",
+]
+# A range that is always empty disables only the branch that chooses from it.
+EMPTY = [
+    f"oneof({numbers}) if self.n == 2 else 1"
+    for numbers in (
+        "range(max(self.n, 3), 3)",
+        "range(min(self.n, 0))",
+        "range(self.n + 20003, 3)",
+        "range(self.n % 2 - 5)",
+        "range(self.n % 2, -1 - self.n % 2, 2)",
+        "range(0)",
+        "range(3, 1)",
+    )
 ]
 
 
-@pytest.mark.parametrize("encoding", [BitVectorEncoding, UnboundedIntEncoding])
-@pytest.mark.parametrize("expression", NARROW + WIDE)
-def test_the_formulas_have_the_steps_of_the_interpreter(write, expression, encoding):
-    path = write("spec.py", SPEC.replace("EXPRESSION", expression))
+@pytest.mark.parametrize(
+    ("type_", "encoding"),
+    [("Wide", BitVectorEncoding), ("Wide", UnboundedIntEncoding), ("int", UnboundedIntEncoding)],
+)
+@pytest.mark.parametrize("expression", EMPTY + NARROW + WIDE)
+def test_the_formulas_have_the_steps_of_the_interpreter(write, expression, type_, encoding):
+    path = write("spec.py", SPEC.replace("EXPRESSION", expression).replace("TYPE", type_))
     normal = normalise(lower(load_spec_file(path, {}), "S").module)
     formulas = SmtComparison(encode_system(normal, encoding()))
     states = list(first_states_with_steps(formulas.module, len(INPUTS)))
