@@ -106,6 +106,8 @@ def _as_variant(raw: RawValue, type_: Type) -> tuple[str, RawValue] | None:
 def _decode_variant(tag: str, payload: RawValue, type_: Type) -> Value:
     """Return the value of a variant whose tag is a class name, an enum member, `None` or `Some`."""
     for option in union_members(type_):
+        if isinstance(option, ty.NoneType) and tag == "None" and payload in _UNITS:
+            return None  # even if the string "None" is a value of the type too
         if isinstance(option, ty.RecordType) and option.name == tag:
             with suppress(TraceParseError):
                 return _decode_record(payload, option)

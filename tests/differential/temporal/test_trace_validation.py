@@ -153,3 +153,23 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
         ), generated.text
 
     run_on_generated_specs(check, 3, seed=1)
+
+
+def test_none_and_the_string_none_stay_distinct_in_itf(mc, write) -> None:
+    text = """
+from modelcheck import Spec, action, invariant
+class S(Spec):
+    word: str | None = None
+    @action
+    def spell(self) -> None:
+        self.word = "None"
+    @invariant
+    def is_unspelled(self) -> bool:
+        return self.word is None
+"""
+    spec = write("spec.py", text)
+    trace = spec.with_suffix(".json")
+    mc("check --report itf -o", trace, spec)
+    result = replay_external_trace(str(spec), (), trace, trace.read_text(encoding="utf-8")).result
+    assert isinstance(result, AcceptedTrace)
+    assert [step.state for step in result.trace.steps] == [(None,), ("None",)]
