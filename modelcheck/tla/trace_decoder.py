@@ -124,9 +124,10 @@ def _decode_variant(tag: str, payload: RawValue, type_: Type) -> Value:
         ):
             return decode_value(payload, option)
     if _SOME.fullmatch(tag):
-        return _decode_union(
-            payload, tuple(member for member in union_members(type_) if member != ty.NoneType())
-        )
+        others = [member for member in union_members(type_) if member != ty.NoneType()]
+        # A set and a tuple look alike, so `Some2` tries the second member first.
+        ordered = sorted(others, key=lambda member: tag != f"Some{others.index(member) + 1}")
+        return _decode_union(payload, tuple(ordered))
     if payload in _UNITS:
         return decode_value(tag, type_)
     message = f"{tag}({format_raw(payload)}) is not a value of {ty.show_type(type_)}"

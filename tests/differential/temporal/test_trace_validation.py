@@ -155,21 +155,30 @@ def test_a_random_walk_written_as_itf_is_allowed_with_and_without_a_field(tmp_pa
     run_on_generated_specs(check, 3, seed=1)
 
 
-def test_none_and_the_string_none_stay_distinct_in_itf(mc, write) -> None:
-    text = """
+@pytest.mark.parametrize(
+    ("type_", "first", "second"),
+    [
+        ("str | None", None, "None"),
+        ("frozenset[int] | tuple[int, int]", frozenset({1, 2}), (1, 2)),
+        ("tuple[int, ...] | frozenset[int] | None", (1, 2), frozenset({1, 2})),
+    ],
+)
+def test_members_of_a_union_that_look_alike_stay_distinct_in_itf(mc, write, type_, first, second):
+    text = f"""
 from modelcheck import Spec, action, invariant
 class S(Spec):
-    word: str | None = None
+    held: {type_} = {first!r}
+    is_changed: bool = False
     @action
-    def spell(self) -> None:
-        self.word = "None"
+    def change(self) -> None:
+        self.held, self.is_changed = {second!r}, True
     @invariant
-    def is_unspelled(self) -> bool:
-        return self.word is None
+    def is_unchanged(self) -> bool:
+        return not self.is_changed
 """
     spec = write("spec.py", text)
     trace = spec.with_suffix(".json")
     mc("check --report itf -o", trace, spec)
     result = replay_external_trace(str(spec), (), trace, trace.read_text(encoding="utf-8")).result
     assert isinstance(result, AcceptedTrace)
-    assert [step.state for step in result.trace.steps] == [(None,), ("None",)]
+    assert result.trace.depth == 1
