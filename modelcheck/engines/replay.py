@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.engines.claim_hits import Hit, is_selected
 from modelcheck.engines.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import Value, format_value
+from modelcheck.ir.values import Record, Value, format_value
 from modelcheck.semantics.trace import Binding, State, Step, Trace, binding_values, state_diff
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
@@ -204,16 +204,17 @@ def _match_step(
     offered: dict[tuple[Value, ...], None] = {}
     failing: list[Transition] = []
     completed: list[tuple[Transition, State]] = []
+    wanted = choices_key(step.choices)
     for transition in transitions:
         actual = model.to_step(transition)
         offered[actual.choices] = None
-        if step.choices and actual.choices != step.choices:
+        if wanted and choices_key(actual.choices) != wanted:
             continue
         if isinstance(transition.target, StepError):
             failing.append(transition)
         else:
             completed.append((transition, actual.state or ()))
-    if step.choices and step.choices not in offered:
+    if wanted and wanted not in map(choices_key, offered):
         return InvalidChoice(step.choices, tuple(offered))
     if step.error is not None:
         return failing or MissingError(step.error)
@@ -224,6 +225,28 @@ def _match_step(
     diffs = (state_diff(model.signature.fields, step.state, state) for _, state in completed)
     matches = [transition for transition, state in completed if state == step.state]
     return matches or StateMismatch(min(diffs, key=len))
+
+
+def choices_key(choices: Iterable[Value]) -> tuple[object, ...]:
+    """Return a key under which a string equals the list of its characters.
+
+    The IR may store a string as such a list, but CPython's choice has no type that says so.
+    """
+    return tuple(map(_choice_key, choices))
+
+
+def _choice_key(value: Value) -> object:
+    match value:
+        case Record(kind, _, fields):
+            return kind, choices_key(fields)
+        case frozenset():
+            return frozenset(choices_key(value))
+        case tuple():
+            items = choices_key(value)
+            characters = [item for item in items if isinstance(item, str) and len(item) == 1]
+            return "".join(characters) if len(characters) == len(items) else items
+        case _:
+            return value
 
 
 def _match_recorded_choices(

@@ -15,6 +15,7 @@ from typing import Any, TypeAlias
 from modelcheck.engines.python.choice_enumeration import InternedState, use_context
 from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import all_bindings
+from modelcheck.engines.replay import choices_key
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, NormalClaim, NormalModule, Typed
 from modelcheck.ir.values import format_value
@@ -240,7 +241,7 @@ def _assert_same_steps(
 
 def _step_key(step: Step) -> tuple[object, ...]:
     """Return what must agree: whether the step fails, but not the error message."""
-    return (step.action, step.arguments, step.choices, step.state, step.error is None)
+    return (step.action, step.arguments, choices_key(step.choices), step.state, step.error is None)
 
 
 def _format_step(step: Step) -> str:
