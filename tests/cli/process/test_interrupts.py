@@ -57,6 +57,18 @@ def ring(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
     sys.setprofile(None)
 
 
+@pytest.fixture
+def finalisers_may_swallow_interrupts(monkeypatch):
+    """Python drops an interrupt in a generator's exit, a `__del__` or a weak reference's callback.
+
+    It is then only latched.  Any other exception that is dropped still fails the test.
+    """
+    report = sys.unraisablehook
+    monkeypatch.setattr(
+        sys, "unraisablehook", lambda lost: lost.exc_type is KeyboardInterrupt or report(lost)
+    )
+
+
 def count_calls(words: list[str], interrupted_at: int = 0) -> int:
     """Run `mc`, raising SIGINT at profiler event `interrupted_at`; return the event count."""
     calls = 0
@@ -79,11 +91,7 @@ def count_calls(words: list[str], interrupted_at: int = 0) -> int:
 # An interrupt during a directory listing leaves its iterator unclosed.
 @pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore:unclosed scandir iterator:ResourceWarning")
-# An interrupt while a generator or a z3 term is finalised is swallowed, and only latched.
-@pytest.mark.filterwarnings(
-    "ignore:Exception ignored in. <generator:pytest.PytestUnraisableExceptionWarning",
-    r"ignore:Exception ignored .*<function \w+\.__del__:pytest.PytestUnraisableExceptionWarning",
-)
+@pytest.mark.usefixtures("finalisers_may_swallow_interrupts")
 @pytest.mark.parametrize(
     "words",
     [
