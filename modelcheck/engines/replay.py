@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import TypeAlias
 
 from modelcheck.engines.claim_hits import Hit, is_selected
 from modelcheck.engines.model import INIT_ACTION, Model, ModelState, StepError, Transition
 from modelcheck.ir.claims import ClaimKind
-from modelcheck.ir.values import Record, Value, format_value
+from modelcheck.ir.tuple_values import with_plain_strings
+from modelcheck.ir.values import Value, format_value
 from modelcheck.semantics.trace import Binding, State, Step, Trace, binding_values, state_diff
 from modelcheck.source.diagnostic import InternalError
 from modelcheck.source.frozen import frozen
@@ -204,17 +205,18 @@ def _match_step(
     offered: dict[tuple[Value, ...], None] = {}
     failing: list[Transition] = []
     completed: list[tuple[Transition, State]] = []
-    wanted = choices_key(step.choices)
+    # CPython has no type for a choice, so it cannot tell if the IR stores a string as a list.
+    wanted = with_plain_strings(step.choices)
     for transition in transitions:
         actual = model.to_step(transition)
         offered[actual.choices] = None
-        if wanted and choices_key(actual.choices) != wanted:
+        if wanted and with_plain_strings(actual.choices) != wanted:
             continue
         if isinstance(transition.target, StepError):
             failing.append(transition)
         else:
             completed.append((transition, actual.state or ()))
-    if wanted and wanted not in map(choices_key, offered):
+    if wanted and not (failing or completed):
         return InvalidChoice(step.choices, tuple(offered))
     if step.error is not None:
         return failing or MissingError(step.error)
@@ -227,32 +229,10 @@ def _match_step(
     return matches or StateMismatch(min(diffs, key=len))
 
 
-def choices_key(choices: Iterable[Value]) -> tuple[object, ...]:
-    """Return a key under which a string equals the list of its characters.
-
-    The IR may store a string as such a list, but CPython's choice has no type that says so.
-    """
-    return tuple(map(_choice_key, choices))
-
-
-def _choice_key(value: Value) -> object:
-    match value:
-        case Record(kind, _, fields):
-            return kind, choices_key(fields)
-        case frozenset():
-            return frozenset(choices_key(value))
-        case tuple():
-            items = choices_key(value)
-            characters = [item for item in items if isinstance(item, str) and len(item) == 1]
-            return "".join(characters) if len(characters) == len(items) else items
-        case _:
-            return value
-
-
 def _match_recorded_choices(
     model: Model, before: ModelState | None, step: Step
 ) -> Transition | None:
-    """Fast path: try only the choices that the step records.  No other transition has them."""
+    """Fast path: try only the choices that the step records, exactly as it records them."""
     action = INIT_ACTION if step.action is None else _action_index(model, step.action)
     if action is None or isinstance(before, StepError) or (step.action is None) != (before is None):
         return None

@@ -1,4 +1,4 @@
-"""Convert between the two representations of a Python tuple: a record and a sequence."""
+"""Convert between the two forms of a tuple (record or sequence) and a string (scalar or list)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from modelcheck.source.frozen import memoised
 
 
 def as_declared(value: Value, type_: Type) -> Value:
-    """Return `value` with its tuples as sequences wherever `type_` has a `tuple[T, ...]`."""
+    """Return `value` with its tuples as sequences wherever `type_` has a `tuple[T, ...]`.
+
+    A string becomes a `Text` wherever `type_` stores it as a list.
+    """
     if not isinstance(value, (Record, str, tuple, frozenset, MapValue, BagValue)):
         return value  # most values are scalars
     for member in union_members(type_):
@@ -26,8 +29,8 @@ def as_declared(value: Value, type_: Type) -> Value:
                     return value
                 pairs = zip(items, fields, strict=True)
                 return Record(name, names, tuple(as_declared(a, b) for a, (_, b) in pairs))
-            case str(characters), ty.ListType(kind=ty.ListKind.STR):
-                return Text(characters)
+            case str(characters) | tuple(characters), ty.ListType(kind=ty.ListKind.STR):
+                return Text("".join(map(str, characters)))
             case Text(), _:
                 return value
             case tuple(items), ty.ListType(element):
@@ -41,6 +44,25 @@ def as_declared(value: Value, type_: Type) -> Value:
             case _:
                 pass
     return value
+
+
+def with_plain_strings(value: Value) -> Value:
+    """Return `value` with a `str` in place of each `Text`."""
+    match value:
+        case Text():
+            return "".join(value)
+        case Record(name, names, items):
+            return Record(name, names, tuple(map(with_plain_strings, items)))
+        case tuple(items):
+            return tuple(map(with_plain_strings, items))
+        case frozenset(members):
+            return frozenset(map(with_plain_strings, members))
+        case MapValue(entries):
+            return MapValue((with_plain_strings(k), with_plain_strings(v)) for k, v in entries)
+        case BagValue(counts):
+            return BagValue((with_plain_strings(part), n) for part, n in counts)
+        case _:
+            return value
 
 
 @memoised

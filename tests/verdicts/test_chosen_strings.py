@@ -9,9 +9,12 @@ pytestmark = pytest.mark.mostly_thorough
 SPEC = """
 from typing import Annotated
 from annotated_types import MaxLen
-from modelcheck import Spec, action, invariant, oneof
+from modelcheck import Map, Spec, action, invariant, oneof
+Word = Annotated[str, MaxLen(4)]
+def boxed(word: Word) -> Map[bool, Word]:
+    return Map({{True: word}})
 class S(Spec):
-    word: Annotated[str, MaxLen(4)] = "ab"
+    word: Word = "ab"
     @action
     def go(self) -> None:
         self.word = {choice}
@@ -19,7 +22,12 @@ class S(Spec):
     def ok(self) -> bool:
         return not (self.word + self.word).endswith("cd") and self.word[1:] != "d"
 """
-CHOICES = ['oneof(["ab", "cd"])', 'oneof([self.word, "", "c", "cd"])', 'oneof([(1, "cd")])[1]']
+CHOICES = [
+    'oneof(["ab", "cd"])',
+    'oneof([self.word, "", "c", "cd"])',
+    'oneof([(1, "cd")])[1]',
+    'oneof([boxed("cd"), boxed(self.word)])[True]',
+]
 
 
 @pytest.mark.parametrize("choice", CHOICES)

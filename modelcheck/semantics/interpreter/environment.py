@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from modelcheck.ir.tuple_values import as_declared
 from modelcheck.semantics.interpreter.operations import unpack as unpack_items
 from modelcheck.source.frozen import frozen
 from modelcheck.source.span import Span
@@ -130,14 +131,14 @@ class ChoiceSequence:
         self._forced = tuple(forced)
         self._decisions: list[tuple[int, Sequence[Value]]] = []
         self._known = known[: len(forced)]
-        self._taken: list[Value] = []
         self.choice_exprs: list[Expr] = []
         """The `OneOf` expressions evaluated so far, in order."""
 
     @property
     def taken(self) -> tuple[Value, ...]:
         """The options chosen so far, in order."""
-        return tuple(self._taken)
+        pairs = zip(self.choice_exprs, self._decisions, strict=True)
+        return tuple(as_declared(options[index], expr.type) for expr, (index, options) in pairs)
 
     @property
     def offers(self) -> list[_Offer]:
@@ -156,7 +157,6 @@ class ChoiceSequence:
         index = len(self._decisions)
         position = self._forced[index] if index < len(self._forced) else 0
         self._decisions.append((position, options))
-        self._taken.append(options[position])
         return options[position]
 
     def next_sequence(self) -> tuple[int, ...] | None:

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from modelcheck.ir.types import Type
 from modelcheck.proofs.one_size.values.algebra import Algebra
 from modelcheck.proofs.one_size.values.collections import unpack as unpack_items
 from modelcheck.proofs.one_size.values.flattening import BoolLeaf, IntLeaf, Leaf
@@ -25,10 +26,11 @@ class Input:
 
 @frozen(slots=True, eq=False)
 class GuardedChoice:
-    """A nondeterministic choice: its path condition and the chosen value."""
+    """A nondeterministic choice: its path condition, and the chosen value with its type."""
 
     path: Formula
     value: Symbolic
+    type: Type
 
 
 @dataclass

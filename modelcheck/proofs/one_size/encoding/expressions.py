@@ -205,7 +205,7 @@ def evaluate(expr: Expr, env: SymbolicEnv) -> Symbolic:  # noqa: PLR0915  # a ca
                 )
             case ex.OneOf(options_):
                 chosen = _encode_choice(options_, expr.type, env)
-                env.side_conditions.chosen.append(GuardedChoice(env.path, chosen))
+                env.side_conditions.chosen.append(GuardedChoice(env.path, chosen, expr.type))
                 return chosen
             case ex.Subsets(operand, minimum, maximum):
                 members = algebra.elements(evaluate_iterable(operand, env))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from modelcheck.ir.tuple_values import as_declared
 from modelcheck.ir.values import BagValue, MapValue, Record, Value
 from modelcheck.proofs.one_size.encoding.transition_system import SymbolicSystem, Transition
 from modelcheck.proofs.one_size.values import types
@@ -109,7 +110,7 @@ class Unrolling:
 
         evaluator = ModelEvaluator(self.system.algebra, read_bool, read_int)
         return tuple(
-            evaluator.evaluate(choice.value)
+            as_declared(evaluator.evaluate(choice.value), choice.type)
             for choice in transition.choices
             if read_bool(choice.path)
         )
