@@ -17,6 +17,7 @@ from modelcheck.engines.python.loaded_spec import Program
 from modelcheck.engines.python.parameter_domains import all_bindings
 from modelcheck.ir.claims import ClaimKind
 from modelcheck.ir.module import Claim, Module, NormalClaim, NormalModule, Typed
+from modelcheck.ir.tuple_values import with_plain_strings
 from modelcheck.ir.values import format_value
 from modelcheck.passes.guard_hoisting import hoist_guards
 from modelcheck.passes.normal_form import normalise
@@ -223,32 +224,25 @@ def _assert_same_steps(
     where: Callable[[], str], expected: Sequence[Step], semantics: str, actual: Iterable[Step]
 ) -> None:
     steps = list(actual)
+    if list(map(_step_key, expected)) == list(map(_step_key, steps)):
+        return
     for expected_step, actual_step in zip(expected, steps, strict=False):
-        if not _is_same_step(expected_step, actual_step):
+        if _step_key(expected_step) != _step_key(actual_step):
             message = (
                 f"from state\n{where()}\nCPython: "
                 f"{_format_step(expected_step)}\n{semantics}: {_format_step(actual_step)}"
             )
             raise DisagreementError(message)
-    if len(expected) == len(steps):
-        return
     longer, whose = (expected, "CPython") if len(expected) > len(steps) else (steps, semantics)
     extra = _format_step(longer[min(len(steps), len(expected))])
     message = f"from state\n{where()}\nonly {whose} has: {extra}"
     raise DisagreementError(message)
 
 
-def _is_same_step(first: Step, second: Step) -> bool:
-    """Compare two steps.  A chosen string may be a `str` in one and a `Text` in the other."""
-    return _step_key(first) == _step_key(second) and (
-        first.choices == second.choices
-        or format_value(first.choices) == format_value(second.choices)
-    )
-
-
 def _step_key(step: Step) -> tuple[object, ...]:
     """Return what must agree: whether the step fails, but not the error message."""
-    return (step.action, step.arguments, step.state, step.error is None)
+    choices = with_plain_strings(step.choices)  # CPython has no type for a choice
+    return (step.action, step.arguments, choices, step.state, step.error is None)
 
 
 def _format_step(step: Step) -> str:
