@@ -17,7 +17,7 @@ jobs:
         part:
           [core, share-0, share-1, share-2, share-3, share-4, share-5, share-6, gate, seeds, install,
            lowest, fuzz-tests-engines, fuzz-tests-proofs, fuzz-tests-temporal, fuzz-tests-others,
-           fuzz-actions, fuzz-specs]
+           fuzz-actions, fuzz-specs, cvc5-longest, cvc5-others]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7

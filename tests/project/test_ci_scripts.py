@@ -179,6 +179,8 @@ def test_a_release_runs_everything(release, tmp_path):
     fuzzed = [word for line in runs for word in line.split() if word.endswith("test_generated.py")]
     assert len(fuzzed) == len(set(fuzzed)) == 4
     assert "test_written.py" not in output
+    longest, others = re.findall(r"\nran pytest .* -k (.*) tests/\S+::test_cvc5", output)
+    assert others == f"not ({longest})"
     proved = 'proved = ["detected_within_two_rounds", "evaluation"]'
     copy = tmp_path / "build/lowest/specs"
     assert proved in (copy / "perfect_failure_detector.toml").read_text("utf-8")
