@@ -15,9 +15,10 @@ jobs:
       fail-fast: false
       matrix:
         part:
-          [core, share-0, share-1, share-2, share-3, share-4, share-5, share-6, gate, seeds, install,
-           lowest, fuzz-tests-engines, fuzz-tests-proofs, fuzz-tests-temporal, fuzz-tests-others,
-           fuzz-actions, fuzz-specs, cvc5-longest, cvc5-others]
+          [quick, core, share-0, share-1, share-2, share-3, share-4, share-5, share-6, gate, seeds,
+           install, lowest, lowest-core, cvc5-longest, cvc5-others, fuzz-tests-engines,
+           fuzz-tests-proofs, fuzz-tests-temporal, fuzz-tests-others, fuzz-actions-0, fuzz-actions-1,
+           fuzz-specs, fuzz-processes, fuzz-orders]
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7

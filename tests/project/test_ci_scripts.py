@@ -179,12 +179,22 @@ def test_a_release_runs_everything(release, tmp_path):
     fuzzed = [word for line in runs for word in line.split() if word.endswith("test_generated.py")]
     assert len(fuzzed) == len(set(fuzzed)) == 4
     assert "test_written.py" not in output
-    longest, others = re.findall(r"\nran pytest .* -k (.*) tests/\S+::test_cvc5", output)
-    assert others == f"not ({longest})"
     proved = 'proved = ["detected_within_two_rounds", "evaluation"]'
     copy = tmp_path / "build/lowest/specs"
     assert proved in (copy / "perfect_failure_detector.toml").read_text("utf-8")
     assert "pages" not in tomllib.loads((copy / "modelcheck.toml").read_text("utf-8"))
+
+
+def test_the_parts_of_cvc5_share_out_the_specs_and_raise_its_limit(release):
+    output = release("cvc5-longest", "cvc5-others")[1]
+    longest, others = re.findall(r"== env FUZZ_SPECS=\d+ pytest .* -k (.*) tests/", output)
+    assert others == f"not ({longest})"
+
+
+def test_each_campaign_of_the_action_fuzzer_has_its_own_seed(release):
+    output = release("fuzz-actions-0", "fuzz-actions-1")[1]
+    seeds = re.findall(r"ran python .* --seed (\d+)", output)
+    assert len(seeds) == len(set(seeds)) == 4
 
 
 @pytest.mark.parametrize("seeds", ["0,1", "2"])
