@@ -172,6 +172,7 @@ def test_a_release_runs_everything(release, tmp_path):
     runs = [line for line in output.splitlines() if line.startswith("ran ")]
     shares = [f"--share={share} " for share in (CORE, *range(SHARE_COUNT))]
     campaigns = ["compare_with_release.py", "vary_proofs.py", "fuzz_actions.py"]
+    campaigns += ["compare_with_cpython.py", "compare_processes.py", "compare_orders.py"]
     for ran in (*shares, *campaigns, "mc gate specs --all --fresh", "pyright", "profile=search"):
         assert any(ran in line for line in runs), ran
     assert output.count("with the lowest versions") == 3
@@ -191,10 +192,10 @@ def test_the_parts_of_cvc5_share_out_the_specs_and_raise_its_limit(release):
     assert others == f"not ({longest})"
 
 
-def test_each_campaign_of_the_action_fuzzer_has_its_own_seed(release):
+def test_each_campaign_of_the_action_fuzzer_has_its_own_inputs(release):
     output = release("fuzz-actions-0", "fuzz-actions-1")[1]
-    seeds = re.findall(r"ran python .* --seed (\d+)", output)
-    assert len(seeds) == len(set(seeds)) == 4
+    inputs = re.findall(r"ran python .* --first (\d+) .* --seed (\d+)", output)
+    assert len(inputs) == len(set(inputs)) == 4
 
 
 @pytest.mark.parametrize("seeds", ["0,1", "2"])
