@@ -12,6 +12,7 @@ from campaigns.compare_orders import compare
 from fuzz.order_sites import generate
 from support.fuzzing import fuzz_spec_count
 from support.oracles.all_orders import Orders, explore
+from support.oracles.order_comparison import compare_orders
 
 _SEED = 1
 _QUICK_COUNT = 40
@@ -26,6 +27,21 @@ class S(Spec):
     @invariant
     def safe(self) -> bool:
         return self.x == 1
+"""
+_VIOLATED_FIRST = """\
+from modelcheck import *
+class S(Spec):
+    s: set[int] = set()
+    @action
+    def fill(self, n: int) -> None:
+        require(n in range(3))
+        self.s.add(n)
+    @invariant
+    def claim1(self) -> bool:
+        return len(self.s) == 0 or (len(self.s) == 3 and {}(self.s)[1] != 0)
+    @invariant
+    def safe(self) -> bool:
+        return len(self.s) < 4
 """
 
 
@@ -45,6 +61,17 @@ def test_the_oracle_finds_each_possible_middle(items: str, orders: Orders, state
     assert (found.hits, found.dependences) == (
         ({"safe": 1}, {"pick": 0}) if states > 1 else ({}, {})
     )
+
+
+@pytest.mark.parametrize(
+    ("listing", "keep_going", "is_rejected"),
+    [("list", True, True), ("list", False, False), ("sorted", True, False)],
+)
+def test_keeping_going_finds_that_a_violated_invariant_depends_on_an_order(
+    listing, keep_going, is_rejected, tmp_path
+):
+    (case,) = compare_orders(_VIOLATED_FIRST.format(listing), tmp_path, keep_going=keep_going)
+    assert ("rejected" in case) == is_rejected
 
 
 @pytest.mark.parametrize(

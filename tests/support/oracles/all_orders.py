@@ -67,9 +67,14 @@ class Exploration:
     """With `Orders.OF_SETS`: whether a step only reorders a dict."""
 
 
-def explore(text: str, orders: Orders) -> Exploration:
-    """Search the spec `S` of `text` to the end.  Raises: `TooLargeError`."""
-    return _Search(text, orders).explore()
+def explore(text: str, orders: Orders, *, settles_invariants: bool = True) -> Exploration:
+    """Search the spec `S` of `text` to the end.
+
+    A claim that is hit in every order is *settled*, and not evaluated again.  Without
+    `settles_invariants`, only a cover is.
+    Raises: `TooLargeError`.
+    """
+    return _Search(text, orders, settles_invariants=settles_invariants).explore()
 
 
 # --- The twin.
@@ -257,8 +262,9 @@ class _Outcomes(NamedTuple):
 class _Search:
     """One breadth-first search."""
 
-    def __init__(self, text: str, orders: Orders) -> None:
+    def __init__(self, text: str, orders: Orders, *, settles_invariants: bool) -> None:
         self._run, self._runs = _Run(orders), 0
+        self._settles_invariants = settles_invariants
         self._container = tuple if orders is Orders.OF_SETS else frozenset
         self._found = Exploration()
         self._settled: dict[str, int] = {}
@@ -340,7 +346,7 @@ class _Search:
             truths, hit = self._truths(claim, state, depth), claim.kind == "cover"
             if hit in truths:
                 self._found.hits.setdefault(claim.__name__, depth)
-            if truths == [hit]:
+            if truths == [hit] and (claim.kind == "cover" or self._settles_invariants):
                 self._settled[claim.__name__] = depth
 
     def _expand(self, state: Fields, depth: int) -> list[Fields]:

@@ -52,6 +52,8 @@ def compare_orders(
     _compare_check(outcome, free, real, has_timeout="timeout" in text)
     if not isinstance(outcome, Outcome):
         is_independent = not (free.dependences and (real.dependences or real.orders_dict_by_set))
+        if is_independent and keep_going and outcome.error.diagnostics[0].code == "MC405":
+            is_independent = not _depends_once_violated(text)
         assert not is_independent or _is_rejected(path, baseline), f"rejected: {outcome.error}"
     elif _has_kept_presumption(outcome) and "dict[Node" in text:
         reduced = _check(path, keep_going=keep_going, uses_symmetry=True)
@@ -84,6 +86,14 @@ def _is_rejected(path: Path, baseline: Path | None) -> bool:
     command = [baseline, "check", path, "--keep-going"]
     finished = subprocess.run(command, capture_output=True, check=False)
     return finished.returncode == _INVALID_SPEC_EXIT_CODE
+
+
+def _depends_once_violated(text: str) -> bool:
+    """Return whether a set's order decides a result, if violated invariants are still evaluated.
+
+    A check that keeps going may evaluate them, and then rejects the spec.
+    """
+    return bool(explore(text, Orders.OF_SETS, settles_invariants=False).dependences)
 
 
 def _compare_check(
