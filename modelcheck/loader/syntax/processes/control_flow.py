@@ -54,6 +54,7 @@ from modelcheck.loader.syntax.processes.generators import (
     escapes,
     free_names,
     is_endless,
+    is_irrefutable,
     lasting_closures,
     read_names,
 )
@@ -719,12 +720,3 @@ def _merged(block: Sequence[ast.stmt]) -> list[ast.stmt]:
             case _:
                 merged.append(node)
     return merged
-
-
-def is_irrefutable(pattern: ast.pattern) -> bool:
-    """Return whether a pattern matches every value."""
-    if isinstance(pattern, ast.MatchOr):
-        return is_irrefutable(pattern.patterns[-1])
-    return isinstance(pattern, ast.MatchAs) and (
-        pattern.pattern is None or is_irrefutable(pattern.pattern)
-    )

@@ -57,6 +57,10 @@ _SAFE_FUNCTIONS: Final = frozenset(
 _SAFE_METHODS: Final = SAFE_METHODS.union(
     {"setdefault", "update"}, {"_replace", "at", "restart", "stop", "throw"}
 )
+_READERS: Final = _SAFE_FUNCTIONS.union(
+    {"max", "min"}, {"at", "count", "get", "index", "items", "keys", "values"}
+)
+"""The library's functions and methods that assign nothing."""
 _DIVISIONS: Final = (ast.Div, ast.FloorDiv, ast.Mod, ast.Pow)
 _TRACEBACK_WORDS: Final = frozenset(
     {"__cause__", "__context__", "__traceback__", "exc_info", "exception", "format_exc"}
@@ -277,6 +281,23 @@ class Exceptions:
         """Return whether some code or its callees are known to raise `error` or a subclass."""
         effects = self._closure(self._effects([(self.program.current, node)]))
         return any(issubclass(raised, error) for raised in effects.explicit | effects.implicit)
+
+    def assigns_nothing(self, code: Sequence[ast.AST]) -> bool:
+        """Return whether some code and its callees surely change no field and no object."""
+        callees = self._closure(self._effects((self.program.current, x) for x in code)).callees
+        called = [function for name in callees for _, function in self._functions(name)]
+        known = _READERS | (self.objects.functions.keys() - COLLECTION_METHODS)
+        for node in walk(*code, *called):
+            match node:
+                case ast.Call(function) if unqualified_name(function) not in known:
+                    return False
+                case ast.Attribute(ctx=ast.Store()) | ast.Subscript(ctx=ast.Store()):
+                    return False
+                case ast.AugAssign() | ast.Delete() | ast.Global() | ast.Nonlocal():
+                    return False
+                case _:
+                    pass
+        return True
 
     def check_is_self_contained(self, code: Sequence[ast.stmt | ast.ExceptHandler]) -> None:
         """Raise `SpecError` (MC380) if cleanup code could ask CPython for the current exception.

@@ -18,8 +18,8 @@ removes a construct or moves a call out of an expression, and `inlining` bounds 
 so the recursion ends.
 
 The walk hands each statement to `loops` (`for`), `hoisting` (calls within expressions), `inlining`
-(calls), `nested_functions` (`def`) or `unwinding` (`raise`, `try` and `with`). These share the
-tables of `context`.
+(calls), `matching` (guards that may raise), `nested_functions` (`def`) or `unwinding` (`raise`,
+`try` and `with`). These share the tables of `context`.
 
 A compound statement that neither yields nor jumps to a handler is *kept*: it runs within one step,
 and so stays ordinary Python. A kept `for` may still contain `return` or `raise`; `control_flow`
@@ -39,6 +39,7 @@ from modelcheck.loader.syntax.processes import (
     generators,
     inlining,
     loops,
+    matching,
     nested_functions,
     unwinding,
 )
@@ -144,6 +145,11 @@ class FlatProcess(Flattener):
                 return unwinding.flatten_raise(self, node, hoister, scope)
             case ast.Try() if not scope.kept:
                 return unwinding.flatten_try(self, node, scope)
+            case ast.Match(_, cases) if not scope.kept and any(
+                case.guard and self._to_catch(case.guard, scope) for case in cases
+            ):
+                trial, rest = matching.split_off_trial(self, node, scope)
+                return [*trial, self._with_blocks(rest, scope)]
             case _ if is_compound:
                 return [self._with_blocks(node, scope)]
             case _:

@@ -402,3 +402,12 @@ def private_names(function: Function, cls: Class) -> Iterator[Problem]:
         if (word := unqualified_name(node)).startswith("__") and not word.endswith("__"):
             problem = f"`{word}` would change its meaning in `{cls.node.name}`"
             yield Problem(cast("ast.expr", node), problem, f"rename it `{word[1:]}`")
+
+
+def is_irrefutable(pattern: ast.pattern) -> bool:
+    """Return whether a pattern matches every value."""
+    if isinstance(pattern, ast.MatchOr):
+        return is_irrefutable(pattern.patterns[-1])
+    return isinstance(pattern, ast.MatchAs) and (
+        pattern.pattern is None or is_irrefutable(pattern.pattern)
+    )

@@ -28,6 +28,7 @@ from dataclasses import dataclass, field
 from typing import Final, cast
 
 from modelcheck.loader.syntax.processes import control_flow as flow
+from modelcheck.loader.syntax.processes.generators import is_irrefutable
 from modelcheck.loader.syntax.processes.templates import clone, edited
 
 _COPY_BUDGET: Final = 3000
@@ -240,7 +241,7 @@ class StepEmitter:
         for case, body in zip(choice.cases, bodies, strict=True):
             case.body = body
         last = choice.cases[-1]
-        is_total = last.guard is None and flow.is_irrefutable(last.pattern)
+        is_total = last.guard is None and is_irrefutable(last.pattern)
         return follow if any(falls) or not is_total else None
 
     def _while(
