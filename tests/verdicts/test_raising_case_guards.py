@@ -99,6 +99,11 @@ match pair:
 seen = defaultdict(int)
 match self.a:
  case x if x not in seen and seen[x] == self.table[x]: yield 'in'""",
+    "adds a key to the subject": """
+seen = defaultdict(int)
+match seen:
+ case {1: _}: yield "one"
+ case _ if seen[1] == 0: yield 'two'""",
     "advances an iterator": """
 keys = iter((0, 1))
 match self.a:

@@ -57,10 +57,13 @@ def split_off_trial(
 def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
     """Return whether each pattern surely matches and captures the same after the guards."""
     guards = [case.guard for case in node.cases if case.guard]
-    classes = of_type(walk(*(case.pattern for case in node.cases)), ast.MatchClass)
-    attributes = {name for pattern in classes for name in pattern.kwd_attrs}
+    patterns = walk(*(case.pattern for case in node.cases))
+    attributes = {name for each in of_type(patterns, ast.MatchClass) for name in each.kwd_attrs}
+    # Reading a `defaultdict` may add a key, which a mapping pattern would see.
+    may_add_key = any(module.source.mentions("defaultdict") for module in process.program.modules)
     return (
         attributes.isdisjoint(process.objects.functions)
+        and not (may_add_key and of_type(patterns, ast.MatchMapping))
         and not of_type(walk(*guards), ast.NamedExpr)
         and process.exceptions.assigns_nothing(guards)
     )
