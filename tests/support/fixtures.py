@@ -51,6 +51,7 @@ class Output:
     @property
     def json(self) -> dict[str, Any]:
         """The report of a command with `--json`."""
+        assert self.out, f"exit code {self.code}, and no report: {self.err}"
         return json.loads(self.out)
 
     @property

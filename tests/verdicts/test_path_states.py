@@ -206,7 +206,8 @@ def test_a_variant_is_as_declared_only_with_all_its_violations(mc, write):
         '\n@variant(breaks=["solvent", "deadlock"])\nclass Missed(Bank): pass\n'
     )
     done = mc("check --json --variant all", write("bank.py", BANK + variants))
-    assert [json.loads(line)["exit_code"] for line in done.out.splitlines()] == [12, 0, 20]
+    codes = [json.loads(line)["exit_code"] for line in done.out.splitlines()]
+    assert codes == [12, 0, 20], done.err
 
 
 SAFE_BANK = BANK.replace("SAFE = False", "SAFE = True")
