@@ -20,7 +20,7 @@ from modelcheck import Spec, Steps, invariant, oneof, process
 class Base(Spec):
     a: int = 0
     caught: bool = False
-    table: dict[int, int] = {table}
+    table: dict[int, int] = {table}{fields}
     def read(self, key: int) -> int:
         return self.table[key]
     def bump(self) -> int:
@@ -63,6 +63,11 @@ match message:
 key: int | None = self.a if oneof(bool) else None
 match self.a:
  case _ if key is not None and self.table[key] == 1: self.a = key + 1; yield 'in'""",
+    "narrows beside a defaultdict": """
+message: Ping | Pong = Ping(self.a) if oneof(bool) else Pong(1)
+match self.table:
+ case {0: _} if isinstance(message, Ping) and self.table[self.a] == 0:
+  self.last = message; yield 'in'""",
     "assigns in every case": """
 match self.a:
  case k if self.table[k] == 1 and oneof(bool): yield "in"; result = k
@@ -104,18 +109,40 @@ seen = defaultdict(int)
 match seen:
  case {1: _}: yield "one"
  case _ if seen[1] == 0: yield 'two'""",
+    "calls an alias": """
+items = [0, self.a]
+get = items.pop
+match items:
+ case [_]: yield "one"
+ case _ if self.table[get()] == 1: yield 'two'""",
+    "passes a method": """
+items = [0, self.a]
+match items:
+ case [*_, last] if self.table[max([1], key=items.pop)] == 1: self.a = last + 3; yield 'in'""",
+    "runs a lazy call": """
+items = [0, self.a]
+popped = map(items.pop, [1])
+match items:
+ case [_, _] if self.table[sum(popped)] == 1: yield 'in'""",
     "advances an iterator": """
 keys = iter((0, 1))
 match self.a:
  case x if self.table[x] in keys: yield 'in'""",
 }
+FIELDS = {
+    "self.last": "last: Ping = Ping(0); unused: defaultdict[int, int] = defaultdict(int)",
+    "self.seen": "seen: defaultdict[int, int] = defaultdict(int)",
+}
 FULL_TABLE = {0: 0, 1: 1}
 
 
 def spec(body, table):
+    fields = "".join(f"\n    {text}" for word, text in FIELDS.items() if word in body)
     needed = {"Ping": MESSAGES, "defaultdict": "from collections import defaultdict"}
-    definitions = "".join(text for word, text in needed.items() if word in body)
-    return SPEC.format(definitions=definitions, body=indent(body, 12 * " "), table=table)
+    definitions = "".join(text for word, text in needed.items() if word in body + fields)
+    return SPEC.format(
+        definitions=definitions, fields=fields, body=indent(body, 12 * " "), table=table
+    )
 
 
 @pytest.mark.parametrize("name", [*COMPILED, *WITH_EFFECTS])
@@ -136,6 +163,16 @@ def test_a_claim_that_the_handler_violates_is_not_proved(mc, write, name):
 def test_a_guard_that_never_raises_does_not_prevent_a_proof(mc, write, name):
     path = write("spec.py", spec(COMPILED[name], FULL_TABLE))
     assert "proved never" in mc("prove --property never --cross-check off", path).flat
+
+
+@pytest.mark.parametrize("pattern", ["{1: _}", "{1: 0}"])
+def test_a_key_that_a_compiled_guard_adds_selects_no_earlier_case(mc, write, pattern):
+    body = f"""
+match self.seen:
+ case {pattern}: yield "one"
+ case _ if self.seen[1] == 0: self.caught = True; yield 'two'"""
+    path = write("spec.py", spec(body, FULL_TABLE))
+    assert "violated never" in mc("prove --property never --cross-check off", path).flat
 
 
 @pytest.mark.parametrize("name", [*COMPILED, *WITH_EFFECTS])

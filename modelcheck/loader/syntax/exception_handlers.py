@@ -74,6 +74,12 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
         case ast.Pass() if note := getattr(node, "note", None):
             hook = _hook("note_raise", *map(ast.Constant, note))
             block[block.index(node)] = located(ast.Expr(hook), node)
+        case ast.Match() if number := getattr(node, "case_number", None):
+            # An earlier `match` has chosen the case; see `processes/matching.py`.
+            node.subject = located(ast.Name(number, ast.Load()), node.subject)
+            for index, case in enumerate(node.cases):
+                case.pattern = located(ast.MatchValue(ast.Constant(index)), case.pattern)
+                case.guard = None
         case ast.Try(finalbody=[]) if is_generated(node):
             for handler in node.handlers:
                 position = map(ast.Constant, (node.lineno, node.col_offset))

@@ -283,7 +283,10 @@ class Exceptions:
         return any(issubclass(raised, error) for raised in effects.explicit | effects.implicit)
 
     def assigns_nothing(self, code: Sequence[ast.AST]) -> bool:
-        """Return whether some code and its callees surely change no field and no object."""
+        """Return whether some code and its callees change no field and no object, if they compile.
+
+        Other code may do so unseen, as through an alias of a method.
+        """
         callees = self._closure(self._effects((self.program.current, x) for x in code)).callees
         called = [function for name in callees for _, function in self._functions(name)]
         known = _READERS | (self.objects.functions.keys() - COLLECTION_METHODS)

@@ -13,6 +13,9 @@ bodies, which saves the number of its case.  A second `match` then runs the body
 The patterns are repeated because they tell the compiler the type of the subject in each case.  If a
 guard may change what they match, the second `match` is on the number alone, and each case copies
 its captures from the trial.  No new name is live at a `yield`, so frames keep their fields.
+
+Only in code that compiles does the syntax show all that a guard changes.  So CPython never repeats
+a pattern: `protect_guards` makes the second `match` test the number, and the trial's captures stay.
 """
 
 from __future__ import annotations
@@ -51,21 +54,22 @@ def split_off_trial(
     trial = edited(node, subject=clone(subject), cases=trials)
     code = process.protect(trial, process.block([trial], replace(scope, kept="loop")), scope)
     subject = subject if repeats_patterns else module.expression(line, number)
-    return [*before, *code], edited(node, subject=subject, cases=cases)
+    return [*before, *code], edited(node, subject=subject, cases=cases, case_number=number)
 
 
 def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
-    """Return whether each pattern surely matches and captures the same after the guards."""
-    guards = [case.guard for case in node.cases if case.guard]
-    patterns = walk(*(case.pattern for case in node.cases))
-    attributes = {name for each in of_type(patterns, ast.MatchClass) for name in each.kwd_attrs}
-    # Reading a `defaultdict` may add a key, which a mapping pattern would see.
+    """Return whether each pattern, if compiled, matches and captures the same after the guards."""
+    guards = {index: case.guard for index, case in enumerate(node.cases) if case.guard}
+    patterns = [case.pattern for case in node.cases]
+    classes = of_type(walk(*patterns), ast.MatchClass)
+    attributes = {name for pattern in classes for name in pattern.kwd_attrs}
+    # Reading a `defaultdict` may add a key, which an earlier mapping pattern would then see.
     may_add_key = any(module.source.mentions("defaultdict") for module in process.program.modules)
     return (
         attributes.isdisjoint(process.objects.functions)
-        and not (may_add_key and of_type(patterns, ast.MatchMapping))
-        and not of_type(walk(*guards), ast.NamedExpr)
-        and process.exceptions.assigns_nothing(guards)
+        and not (may_add_key and of_type(walk(*patterns[: max(guards)]), ast.MatchMapping))
+        and not of_type(walk(*guards.values()), ast.NamedExpr)
+        and process.exceptions.assigns_nothing([*guards.values()])
     )
 
 
