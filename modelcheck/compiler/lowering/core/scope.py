@@ -293,6 +293,7 @@ def block_locals(nodes: Iterable[ast.AST]) -> Iterator[str]:
                 ast.Name(id=name, ctx=ast.Store())
                 | ast.MatchAs(name=str(name))
                 | ast.MatchStar(str(name))
+                | ast.MatchMapping(rest=str(name))
             ):
                 yield name
             case _:
