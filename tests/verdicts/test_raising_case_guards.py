@@ -68,6 +68,11 @@ message: Ping | Pong = Ping(self.a) if oneof(bool) else Pong(1)
 match self.table:
  case {0: _} if isinstance(message, Ping) and self.table[self.a] == 0:
   self.last = message; yield 'in'""",
+    "narrows after a member of an enum": """
+message: Ping | Pong = Ping(self.a) if oneof(bool) else Pong(1)
+match Kind.A:
+ case Kind.A if isinstance(message, Ping) and self.table[self.a] == 0:
+  self.last = message; yield 'in'""",
     "assigns in every case": """
 match self.a:
  case k if self.table[k] == 1 and oneof(bool): yield "in"; result = k
@@ -138,7 +143,11 @@ FULL_TABLE = {0: 0, 1: 1}
 
 def spec(body, table):
     fields = "".join(f"\n    {text}" for word, text in FIELDS.items() if word in body)
-    needed = {"Ping": MESSAGES, "defaultdict": "from collections import defaultdict"}
+    needed = {
+        "Ping": MESSAGES,
+        "Kind": "from enum import Enum\nclass Kind(Enum): A = 1; B = 2\n",
+        "defaultdict": "from collections import defaultdict",
+    }
     definitions = "".join(text for word, text in needed.items() if word in body + fields)
     return SPEC.format(
         definitions=definitions, fields=fields, body=indent(body, 12 * " "), table=table
@@ -165,14 +174,21 @@ def test_a_guard_that_never_raises_does_not_prevent_a_proof(mc, write, name):
     assert "proved never" in mc("prove --property never --cross-check off", path).flat
 
 
-@pytest.mark.parametrize("pattern", ["{1: _}", "{1: 0}"])
-def test_a_key_that_a_compiled_guard_adds_selects_no_earlier_case(mc, write, pattern):
+@pytest.mark.parametrize("pattern", ["{1: _}", "{1: 0}", "self.table"])
+def test_a_key_that_a_guard_adds_selects_no_earlier_case(mc, write, pattern):
     body = f"""
 match self.seen:
  case {pattern}: yield "one"
  case _ if self.seen[1] == 0: self.caught = True; yield 'two'"""
+    path = write("spec.py", spec(body, {1: 0}))
+    assert "violated never" in mc("check --cross-check off", path).flat
+
+
+@pytest.mark.parametrize("guard", ["", "if self.seen[1] == 0"])
+def test_the_rest_of_a_mapping_is_captured_before_the_guard(mc, write, guard):
+    body = f"match self.seen:\n case {{**rest}} {guard}: self.caught = len(rest) == 0; yield 'in'"
     path = write("spec.py", spec(body, FULL_TABLE))
-    assert "violated never" in mc("prove --property never --cross-check off", path).flat
+    assert "violated never" in mc("check --cross-check off", path).flat
 
 
 @pytest.mark.parametrize("name", [*COMPILED, *WITH_EFFECTS])

@@ -9,7 +9,8 @@
 
 It also makes it an error to drop the generator or coroutine that a call returns, and adds the tests
 and notes for which the process pass has marked a statement. The hooks are in
-`tier_runtime/failed_guards.py`.
+`tier_runtime/failed_guards.py`. A `match` that repeats an earlier one (`processes/matching.py`) is
+made to test the number of its case.
 """
 
 from __future__ import annotations
@@ -75,7 +76,6 @@ def _rewrite(node: ast.AST, block: list[ast.AST]) -> bool:
             hook = _hook("note_raise", *map(ast.Constant, note))
             block[block.index(node)] = located(ast.Expr(hook), node)
         case ast.Match() if number := getattr(node, "case_number", None):
-            # An earlier `match` has chosen the case; see `processes/matching.py`.
             node.subject = located(ast.Name(number, ast.Load()), node.subject)
             for index, case in enumerate(node.cases):
                 case.pattern = located(ast.MatchValue(ast.Constant(index)), case.pattern)

@@ -283,9 +283,9 @@ class Exceptions:
         return any(issubclass(raised, error) for raised in effects.explicit | effects.implicit)
 
     def assigns_nothing(self, code: Sequence[ast.AST]) -> bool:
-        """Return whether some code and its callees change no field and no object, if they compile.
+        """Return whether some code and its callees have no assignment and no call that may mutate.
 
-        Other code may do so unseen, as through an alias of a method.
+        This misses a read of a `defaultdict`, and forms that do not compile, such as `key=xs.pop`.
         """
         callees = self._closure(self._effects((self.program.current, x) for x in code)).callees
         called = [function for name in callees for _, function in self._functions(name)]
@@ -489,9 +489,9 @@ class Exceptions:
             case Definition(home, ast.FunctionDef(defined)) if home in self.program.modules:
                 callees.add(defined)
             case Definition(home, ast.ClassDef() as node) if home in self.program.modules:
-                owners = self.program.class_of(node, home).mro
-                callees.update(x for owner in owners for x in CONSTRUCTORS if x in owner.members)
-                if any("Enum" in ast.unparse(base) for x in owners for base in x.node.bases):
+                cls = self.program.class_of(node, home)
+                callees.update(x for owner in cls.mro for x in CONSTRUCTORS if x in owner.members)
+                if cls.is_enum:
                     implicit.add(ValueError)
             case None if name in _SAFE_METHODS:
                 pass

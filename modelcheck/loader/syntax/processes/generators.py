@@ -82,6 +82,11 @@ class Class:
             case _:
                 return None
 
+    @property
+    def is_enum(self) -> bool:
+        """Whether it derives from a class with a name like `Enum` or `IntEnum`."""
+        return any("Enum" in ast.unparse(base) for x in self.mro for base in x.node.bases)
+
     @cached_property
     def processes(self) -> dict[str, Member]:
         """The most derived definition of each process, inherited ones first."""

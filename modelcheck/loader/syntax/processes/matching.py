@@ -14,8 +14,9 @@ The patterns are repeated because they tell the compiler the type of the subject
 guard may change what they match, the second `match` is on the number alone, and each case copies
 its captures from the trial.  No new name is live at a `yield`, so frames keep their fields.
 
-Only in code that compiles does the syntax show all that a guard changes.  So CPython never repeats
-a pattern: `protect_guards` makes the second `match` test the number, and the trial's captures stay.
+Code that does not compile has more ways to change the subject, such as an alias of a method.  So
+only the compiler reads repeated patterns.  For CPython, `protect_guards` makes the second `match`
+test the number alone, and the names that the trial has captured keep their values.
 """
 
 from __future__ import annotations
@@ -59,18 +60,30 @@ def split_off_trial(
 
 def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
     """Return whether each pattern, if compiled, matches and captures the same after the guards."""
-    guards = {index: case.guard for index, case in enumerate(node.cases) if case.guard}
-    patterns = [case.pattern for case in node.cases]
-    classes = of_type(walk(*patterns), ast.MatchClass)
+    guards = [case.guard for case in node.cases if case.guard]
+    classes = of_type(walk(*(case.pattern for case in node.cases)), ast.MatchClass)
     attributes = {name for pattern in classes for name in pattern.kwd_attrs}
-    # Reading a `defaultdict` may add a key, which an earlier mapping pattern would then see.
+    # Reading a `defaultdict` may add a key.
     may_add_key = any(module.source.mentions("defaultdict") for module in process.program.modules)
     return (
         attributes.isdisjoint(process.objects.functions)
-        and not (may_add_key and of_type(walk(*patterns[: max(guards)]), ast.MatchMapping))
-        and not of_type(walk(*guards.values()), ast.NamedExpr)
-        and process.exceptions.assigns_nothing([*guards.values()])
+        and not (may_add_key and _sees_added_key(process, node))
+        and not of_type(walk(*guards), ast.NamedExpr)
+        and process.exceptions.assigns_nothing(guards)
     )
+
+
+def _sees_added_key(process: Flattener, node: ast.Match) -> bool:
+    """Return whether a pattern may match differently once a guard has added a key to a dict."""
+    last_guard = max(index for index, case in enumerate(node.cases) if case.guard)
+    patterns = [case.pattern for case in node.cases]
+    # A mapping pattern that has matched still does, so only those of earlier cases count.
+    if of_type(walk(*patterns[:last_guard]), ast.MatchMapping):
+        return True
+    values = (each.value for each in of_type(walk(*patterns[: last_guard + 1]), ast.MatchValue))
+    program = process.program
+    owners = (program.find_class(x.value, program.current) for x in of_type(values, ast.Attribute))
+    return not all(owner and owner.is_enum for owner in owners)  # any other name may be a dict
 
 
 def _is_fixed_path(process: Flattener, value: ast.expr, node: ast.Match) -> bool:
