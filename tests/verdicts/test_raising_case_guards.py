@@ -73,6 +73,11 @@ message: Ping | Pong = Ping(self.a) if oneof(bool) else Pong(1)
 match Kind.A:
  case Kind.A if isinstance(message, Ping) and self.table[self.a] == 0:
   self.last = message; yield 'in'""",
+    "narrows after a constant": """
+message: Ping | Pong = Ping(self.a) if oneof(bool) else Pong(1)
+match self.a:
+ case Keys.ZERO | 1 if isinstance(message, Ping) and self.table[self.a] == 0:
+  self.last = message; yield 'in'""",
     "assigns in every case": """
 match self.a:
  case k if self.table[k] == 1 and oneof(bool): yield "in"; result = k
@@ -146,6 +151,7 @@ def spec(body, table):
     needed = {
         "Ping": MESSAGES,
         "Kind": "from enum import Enum\nclass Kind(Enum): A = 1; B = 2\n",
+        "Keys": "class Keys: ZERO = 0\n",
         "defaultdict": "from collections import defaultdict",
     }
     definitions = "".join(text for word, text in needed.items() if word in body + fields)
@@ -181,6 +187,17 @@ match self.seen:
  case {pattern}: yield "one"
  case _ if self.seen[1] == 0: self.caught = True; yield 'two'"""
     path = write("spec.py", spec(body, {1: 0}))
+    assert "violated never" in mc("check --cross-check off", path).flat
+
+
+@pytest.mark.parametrize("name", ["other", "ping"])
+def test_a_later_capture_does_not_change_an_earlier_value_pattern(mc, write, name):
+    body = f"""
+ping = Ping(0)
+match (1, Ping(1)):
+ case (ping.key, _): yield "one"
+ case (_, {name}) if self.table[0] == 0: self.caught = True; yield 'two'"""
+    path = write("spec.py", spec(body, FULL_TABLE))
     assert "violated never" in mc("check --cross-check off", path).flat
 
 

@@ -26,7 +26,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from modelcheck.loader.syntax.processes.context import Flattener, Scope
-from modelcheck.loader.syntax.processes.generators import is_irrefutable
+from modelcheck.loader.syntax.processes.generators import Member, is_irrefutable
 from modelcheck.loader.syntax.processes.templates import clone, edited
 from modelcheck.loader.syntax.traversal import attribute_chain, bound_names, of_type, walk
 
@@ -59,14 +59,15 @@ def split_off_trial(
 
 
 def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
-    """Return whether each pattern, if compiled, matches and captures the same after the guards."""
+    """Return whether each pattern, if compiled, matches and captures the same after the trial."""
     guards = [case.guard for case in node.cases if case.guard]
-    classes = of_type(walk(*(case.pattern for case in node.cases)), ast.MatchClass)
-    attributes = {name for pattern in classes for name in pattern.kwd_attrs}
+    parts = walk(*(case.pattern for case in node.cases))
+    attributes = {name for pattern in of_type(parts, ast.MatchClass) for name in pattern.kwd_attrs}
     # Reading a `defaultdict` may add a key.
     may_add_key = any(module.source.mentions("defaultdict") for module in process.program.modules)
     return (
         attributes.isdisjoint(process.objects.functions)
+        and {name.id for name in of_type(parts, ast.Name)}.isdisjoint(bound_names(parts))
         and not (may_add_key and _sees_added_key(process, node))
         and not of_type(walk(*guards), ast.NamedExpr)
         and process.exceptions.assigns_nothing(guards)
@@ -74,16 +75,29 @@ def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
 
 
 def _sees_added_key(process: Flattener, node: ast.Match) -> bool:
-    """Return whether a pattern may match differently once a guard has added a key to a dict."""
+    """Return whether a pattern may match differently once a guard has added a key to a dict.
+
+    A mapping pattern that has matched still does, so only those before the last guard count.  It
+    captures the same, since neither `**rest` nor alternatives with captures compile.  A value that
+    was equal may no longer be, so there the last guarded case counts too.
+    """
     last_guard = max(index for index, case in enumerate(node.cases) if case.guard)
     patterns = [case.pattern for case in node.cases]
-    # A mapping pattern that has matched still does, so only those of earlier cases count.
-    if of_type(walk(*patterns[:last_guard]), ast.MatchMapping):
-        return True
-    values = (each.value for each in of_type(walk(*patterns[: last_guard + 1]), ast.MatchValue))
-    program = process.program
-    owners = (program.find_class(x.value, program.current) for x in of_type(values, ast.Attribute))
-    return not all(owner and owner.is_enum for owner in owners)  # any other name may be a dict
+    values = of_type(walk(*patterns[: last_guard + 1]), ast.MatchValue)
+    has_mapping = bool(of_type(walk(*patterns[:last_guard]), ast.MatchMapping))
+    return has_mapping or any(_may_hold_dict(process, pattern.value) for pattern in values)
+
+
+def _may_hold_dict(process: Flattener, value: ast.expr) -> bool:
+    """Return `False` for a literal, a member of an enum, and a literal that a class names."""
+    if not isinstance(value, ast.Attribute):
+        return False
+    owner = process.program.find_class(value.value, process.program.current)
+    match owner and owner.lookup(value.attr):
+        case Member(_, ast.Assign(value=ast.Constant()) | ast.AnnAssign(value=ast.Constant())):
+            return False
+        case _:
+            return not (owner and owner.is_enum)
 
 
 def _is_fixed_path(process: Flattener, value: ast.expr, node: ast.Match) -> bool:
