@@ -141,6 +141,7 @@ match self.a:
 }
 FIELDS = {
     "self.last": "last: Ping = Ping(0); unused: defaultdict[int, int] = defaultdict(int)",
+    "self.pick": "@property\n    def pick(self) -> int: return 1 if oneof(bool) else 0",
     "self.seen": "seen: defaultdict[int, int] = defaultdict(int)",
 }
 FULL_TABLE = {0: 0, 1: 1}
@@ -152,6 +153,7 @@ def spec(body, table):
         "Ping": MESSAGES,
         "Kind": "from enum import Enum\nclass Kind(Enum): A = 1; B = 2\n",
         "Keys": "class Keys: ZERO = 0\n",
+        "Box": "@dataclass\nclass Box: ZERO: dict[int, int]\n",
         "defaultdict": "from collections import defaultdict",
     }
     definitions = "".join(text for word, text in needed.items() if word in body + fields)
@@ -199,6 +201,28 @@ match (1, Ping(1)):
  case (_, {name}) if self.table[0] == 0: self.caught = True; yield 'two'"""
     path = write("spec.py", spec(body, FULL_TABLE))
     assert "violated never" in mc("check --cross-check off", path).flat
+
+
+@pytest.mark.parametrize("name", ["box", "Keys"])
+def test_a_local_that_hides_a_class_may_hold_a_dict(mc, write, name):
+    body = f"""
+{name} = Box({{0: 0}})
+match self.seen:
+ case {name}.ZERO: yield "one"
+ case _ if self.seen[0] == 0: self.caught = True; yield 'two'"""
+    path = write("spec.py", spec(body, FULL_TABLE))
+    assert "violated never" in mc("check --cross-check off", path).flat
+
+
+@pytest.mark.parametrize("first", ["self.a", "self.pick"])
+def test_a_property_in_a_value_pattern_chooses_once(mc, write, first):
+    body = f"""
+match 1:
+ case {first} if self.table[0] == 0: yield "one"
+ case 1 if self.table[0] == 0: yield "two"
+ case _: self.caught = True"""
+    path = write("spec.py", spec(body, FULL_TABLE))
+    assert mc("check --json --cross-check off", path).verdicts["never"] == "holds"
 
 
 @pytest.mark.parametrize("guard", ["", "if self.seen[1] == 0"])

@@ -63,6 +63,7 @@ def _can_repeat_patterns(process: Flattener, node: ast.Match) -> bool:
     guards = [case.guard for case in node.cases if case.guard]
     parts = walk(*(case.pattern for case in node.cases))
     attributes = {name for pattern in of_type(parts, ast.MatchClass) for name in pattern.kwd_attrs}
+    attributes |= {value.attr for value in of_type(parts, ast.Attribute)}
     # Reading a `defaultdict` may add a key.
     may_add_key = any(module.source.mentions("defaultdict") for module in process.program.modules)
     return (
@@ -92,6 +93,8 @@ def _may_hold_dict(process: Flattener, value: ast.expr) -> bool:
     """Return `False` for a literal, a member of an enum, and a literal that a class names."""
     if not isinstance(value, ast.Attribute):
         return False
+    if any(name.id in process.slots for name in of_type(walk(value), ast.Name)):
+        return True  # a local may hide a class
     owner = process.program.find_class(value.value, process.program.current)
     match owner and owner.lookup(value.attr):
         case Member(_, ast.Assign(value=ast.Constant()) | ast.AnnAssign(value=ast.Constant())):
