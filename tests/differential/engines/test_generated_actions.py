@@ -97,6 +97,17 @@ def test_each_stage_finds_a_wrong_action_and_a_wrong_claim(stage: str) -> None:
     assert [type(result) for result in results] == [Disagreement, Disagreement, Agreement]
 
 
+def test_a_case_that_z3_does_not_decide_is_skipped(monkeypatch: pytest.MonkeyPatch) -> None:
+    batch = batch_of("@action\ndef case0(self) -> None:\n    self.a = oneof(range(2))")
+
+    def results():
+        return [result for at, _, result in check_batch(batch, ["one-size"]) if at == "one-size"]
+
+    assert results() == [Agreement()]
+    monkeypatch.setattr("fuzz.batch.stages.one_size._Z3_RLIMIT", 1)
+    assert results() == [Skip("z3 gave up")]
+
+
 @pytest.mark.usefixtures("compiles_min_as_max")
 def test_shrinking_keeps_only_what_the_disagreement_needs() -> None:
     (finding,) = run_job(Job(0, "dense", batch_of(WRONG), ["normal"]), Tally())

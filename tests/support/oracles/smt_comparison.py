@@ -54,6 +54,10 @@ LeafValues: TypeAlias = list[tuple[Leaf, Term]]
 """Leaves paired with their values."""
 
 
+class UndecidedError(AssertionError):
+    """z3 has given up on a query."""
+
+
 @dataclass(frozen=True)
 class StepSets:
     """The successful and the failing steps from a state."""
@@ -360,7 +364,8 @@ def _enumerate_models(solver: Term, terms: Sequence[Term]) -> Iterator[tuple[Ter
     free = [index for index, each in enumerate(terms) if not _is_value(each)]
     while True:
         answer = solver.check()
-        assert answer != z3.unknown, solver.reason_unknown()
+        if answer == z3.unknown:
+            raise UndecidedError(solver.reason_unknown())
         if answer == z3.unsat:
             return
         model, values = solver.model(), [*terms]

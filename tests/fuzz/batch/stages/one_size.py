@@ -9,7 +9,8 @@ from collections import defaultdict
 from itertools import count
 from typing import Final
 
-from support.oracles.smt_comparison import SmtComparison
+from support.oracles.method_comparison import limited_z3
+from support.oracles.smt_comparison import SmtComparison, UndecidedError
 
 from fuzz.batch.compilation import CompiledBatch
 from fuzz.batch.oracle import RAISES, Outcome, Sample
@@ -22,6 +23,8 @@ from modelcheck.semantics.trace import Binding
 
 _MAX_WORK: Final = 4000
 """The most expressions to encode.  A few cases with nested loops would take minutes."""
+_Z3_RLIMIT: Final = 10_000_000
+"""z3's `rlimit` per query.  It may never decide a long chain of `%` on unbounded integers."""
 
 
 class _TooLargeError(Exception):
@@ -49,7 +52,12 @@ def check_case(compiled: CompiledBatch, name: str) -> Result:
         return Skip("too large")
     formulas = SmtComparison(system)
     for sample in compiled.samples[name]:
-        if found := compare(within_bounds(sample, normal.module), _outcomes(formulas, sample)):
+        try:
+            with limited_z3(_Z3_RLIMIT):
+                outcomes = _outcomes(formulas, sample)
+        except UndecidedError:
+            return Skip("z3 gave up")
+        if found := compare(within_bounds(sample, normal.module), outcomes):
             return found
     return Agreement()
 
