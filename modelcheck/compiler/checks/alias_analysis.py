@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from itertools import combinations
+from operator import attrgetter
 from typing import Final, NamedTuple, TypeAlias
 
 from modelcheck.compiler.checks.call_graph import CallGraph
@@ -67,7 +68,7 @@ from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Call, Expr, FieldRead, Items, Keys, Local
 from modelcheck.ir.module import Module
 from modelcheck.ir.traversal import return_in_loop
-from modelcheck.ir.types import BagType
+from modelcheck.ir.types import BagType, ListType
 from modelcheck.ir.writes import writes
 from modelcheck.loader.errors import checks
 from modelcheck.loader.errors.expressions import IdentityTest
@@ -95,6 +96,12 @@ class Mutation:
     name: str
     span: Span
     level: int = 0
+    keeps_size: bool = True
+    """Whether the alias itself surely keeps its size.
+
+    A root remembers one mutation, and prefers one that does not.  Any other only makes the targets
+    of a loop stale, which is harmless if they are not read, but this one changes how often it runs.
+    """
 
 
 @frozen(slots=True)
@@ -386,7 +393,7 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             if self.is_precise and isinstance(statement, st.Assign) and not may_choose(statement):
                 # What the value takes from the place that it overwrites gains no owner.
                 added = self._evaluate_shape(statement.value, state, ignored=place)
-            state = self._apply_mutation(root, path[:-1], statement.span, state, keys[-1])
+            state = self._apply_mutation(root, path[:-1], statement.span, state, place)
             after = shape_after_store(before, path, added, is_added=True)
             after = shape_after_store(after, path, shape, is_added=False)
         else:
@@ -401,13 +408,14 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         return {**state, root: PointsTo(after, bound_at, points_to.stale)}
 
     def _apply_mutation(
-        self, root: Root, path: Path, span: Span, state: AliasState, key: Expr | None = None
+        self, root: Root, path: Path, span: Span, state: AliasState, entry: st.Place | None = None
     ) -> AliasState:
         """Return the state after mutating the object that `root` holds at `path`.
 
-        If `key` is given, only its value changes, which does not invalidate a loop that is
-        currently at that key.
+        If `entry` is given, only it is stored, which does not invalidate a loop that is currently
+        at its key.
         """
+        key = entry.key if isinstance(entry, st.KeyPlace) else None
         # Other steps may leave this field aliased, so the mutation is recorded in any case.
         if root.kind == "field":
             self.mutations.setdefault(root.name, {}).setdefault(path, span)
@@ -436,11 +444,13 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             self.diagnostics.append(diagnostic)
         if others:  # one diagnostic is enough
             return state
-        changed = {
-            other: replace(state[other], stale=state[other].stale or Mutation(root.name, span, at))
-            for other, at in sharing.items()
-        }
-        return {**state, **changed}
+        is_list_item = isinstance(entry, st.KeyPlace) and isinstance(entry.base.type, ListType)
+        after = dict(state)
+        for other, level in sharing.items():
+            new = Mutation(root.name, span, level, keeps_size=level > 0 or is_list_item)
+            stale = min(state[other].stale or new, new, key=attrgetter("keeps_size"))
+            after[other] = replace(state[other], stale=stale)
+        return after
 
     def _is_current_loop_key(self, loop: Root, key: Expr | None) -> bool:
         same_frame = loop.frame == self.frame
@@ -604,7 +614,7 @@ def _join_points_to(left: PointsTo, right: PointsTo) -> PointsTo:
     return PointsTo(
         join(left.shape, right.shape),
         max(left.bound_at, right.bound_at),
-        min(stale, key=lambda mutation: (mutation.span, mutation.name), default=None),
+        min(stale, key=attrgetter("keeps_size", "span", "name"), default=None),
     )
 
 

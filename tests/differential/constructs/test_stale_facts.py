@@ -315,3 +315,51 @@ def test_a_fused_loop_over_a_starred_copy_keeps_its_digest(write):
 )
 def test_a_body_that_release_0_5_left_to_the_python_tier_is_newly_compiled(body, write):
     assert load(body, write).is_newly_compiled
+
+
+ITEM_THEN: Final = "for _ in self.jobs:\n    self.jobs[0].n += 1\n    {}"
+RESIZED: Final = {
+    "an item is removed": ITEM_THEN.format("self.jobs.pop()"),
+    "an item is removed by a helper": (
+        ITEM_THEN.format("self.drop()") + "\n\ndef drop(self):\n    del self.jobs[0]"
+    ),
+    "an item is removed in another branch": (
+        "for _ in self.jobs:\n    if k:\n        self.jobs[0].n += 1\n"
+        "    else:\n        self.jobs.pop()"
+    ),
+    "an item is replaced, and one removed": (
+        ITEM_THEN.format("self.jobs[0] = Job()\n    self.jobs.pop()")
+    ),
+    "an item is removed, and stored again": ITEM_THEN.format("self.jobs[0] = self.jobs.pop(0)"),
+    "a key is added": (
+        "table = {0: Job()}\nfor _ in table.values():\n    table[0].n += 1\n    table[k] = Job()"
+    ),
+}
+SAME_SIZE: Final = {
+    "an item is replaced": (ITEM_THEN.format("self.jobs[1] = Job()"), "0b3d3dd3c1d2"),
+    "the loop ends after a removal": (
+        ITEM_THEN.format("self.jobs.pop()\n    break"),
+        "d04618accd55",
+    ),
+    "the loop is over a copy": (
+        "for _ in self.jobs.copy():\n    self.jobs[0].n += 1\n    self.jobs.pop()",
+        "43e1ae7803d5",
+    ),
+}
+"""Their harmless twins, with the start of the digest that release 0.6.0 gave them."""
+
+
+@pytest.mark.parametrize("name", RESIZED)
+def test_a_mutated_item_does_not_hide_that_a_loop_resizes_its_collection(name, write):
+    with pytest.raises(SpecError) as caught:
+        load(RESIZED[name], write)
+    assert {diagnostic.code for diagnostic in caught.value.diagnostics} == {"MC182"}
+
+
+@pytest.mark.parametrize("name", SAME_SIZE)
+def test_a_loop_that_mutates_an_item_compiles_if_it_sees_no_other_size(name, write):
+    body, digest = SAME_SIZE[name]
+    spec = load(body, write)
+    compare_ir(spec)
+    compare_native(spec)
+    assert module_digest(spec.module).startswith(digest)
