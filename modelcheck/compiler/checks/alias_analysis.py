@@ -83,7 +83,7 @@ class Root(NamedTuple):
     """A heap root: a field, or a local or loop iterator in the call stack `frame`."""
 
     kind: str
-    """`field`, `local` or `loop`."""
+    """`field`, `local`, `loop`, or `captured` for what a variable held when a lazy loop began."""
     name: str
     """As written in the source: `self.log`, `seen`."""
     frame: tuple[int, ...] = ()
@@ -95,12 +95,12 @@ class Mutation:
 
     name: str
     span: Span
-    level: int = 0
-    keeps_size: bool = True
-    """Whether the alias itself surely keeps its size.
+    level: int
+    keeps_size: bool
+    """Whether the alias itself surely keeps its size, as it does if `level` is above 0.
 
-    A root remembers one mutation, and prefers one that does not.  Any other only makes the targets
-    of a loop stale, which is harmless if they are not read, but this one changes how often it runs.
+    A root remembers one mutation, and prefers one that may resize it: that changes how often a loop
+    runs, even if its targets are never read.
     """
 
 
@@ -227,7 +227,11 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         self.keys: dict[Root, tuple[str, ...]] = {}
         """The variables that hold the current key of each loop over a dict or bag."""
         self.untouched: dict[Root, Root] = {}
-        """For a loop over a record's field, its variable, if the loop writes only other fields."""
+        """The variable through which a root is not mutated.
+
+        That of a loop over a record's field, if the loop writes only other fields; and that of a
+        `captured` root, since `check_lazy_loop` judges the writes to it.
+        """
         self.capturing_fields: set[Root] | None = None
         """Within a recursion, the fields in which it stores objects that have another holder."""
         self.is_recursive: dict[int, bool] = {}
@@ -321,8 +325,11 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             self.untouched[self._loop_root(loop)] = self._place_root(place)
         if isinstance(loop.iterable, Keys | Items) or isinstance(loop.iterable.type, BagType):
             self.keys[self._loop_root(loop)] = distinct_loop_variables(loop)
+        captured = self._captured_roots(loop)
+        self.untouched |= captured
         return {
             **state,
+            **{root: state[variable] for root, variable in captured.items() if variable in state},
             self._loop_root(loop): PointsTo(self._evaluate_shape(iterable, state), loop.span),
         }
 
@@ -333,8 +340,8 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
             diagnostic = checks.ChangedWhileIterated(change.name, loop.span.line, span=change.span)
             self.diagnostics.append(diagnostic)
             change = None
-        for read in late_reads(loop, self.call_graph):  # It may have changed through an alias.
-            root = self._place_root(read.place)
+        captured = self._captured_roots(loop)
+        for root in (*captured.values(), *captured):  # It may have changed through an alias.
             if root in state and (stale := state[root].stale) is not None:
                 self._report_stale(root.name, stale, loop.iterable.span)
         element = PointsTo(target_shape(loop, points_to.shape), loop.span, change)
@@ -346,9 +353,16 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         }
 
     def exit_loop(self, loop: st.For, state: AliasState) -> AliasState:
-        return {
-            root: points_to for root, points_to in state.items() if root != self._loop_root(loop)
-        }
+        own = {self._loop_root(loop), *self._captured_roots(loop)}
+        return {root: points_to for root, points_to in state.items() if root not in own}
+
+    def _captured_roots(self, loop: st.For) -> dict[Root, Root]:
+        """Map a new root for each variable that the loop's generator reads to the variable's root.
+
+        It keeps the original object, which `enumerate` goes on reading if the variable is rebound.
+        """
+        variables = (self._place_root(read.place) for read in late_reads(loop, self.call_graph))
+        return {Root("captured", root.name, (*self.frame, id(loop))): root for root in variables}
 
     def _local_root(self, name: str) -> Root:
         return Root("local", name, self.frame)
@@ -448,8 +462,9 @@ class _AliasAnalysis(ForwardAnalysis[AliasState]):
         after = dict(state)
         for other, level in sharing.items():
             new = Mutation(root.name, span, level, keeps_size=level > 0 or is_list_item)
-            stale = min(state[other].stale or new, new, key=attrgetter("keeps_size"))
-            after[other] = replace(state[other], stale=stale)
+            old = state[other].stale
+            if old is None or (old.keeps_size and not new.keeps_size):
+                after[other] = replace(state[other], stale=new)
         return after
 
     def _is_current_loop_key(self, loop: Root, key: Expr | None) -> bool:

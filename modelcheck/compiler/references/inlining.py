@@ -8,11 +8,21 @@ def find(self, n):                 job = self.find(k)   ->   if k in self.jobs:
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from itertools import chain, product
 
 from modelcheck.compiler.checks.call_graph import CallGraph
+from modelcheck.compiler.lowering.core.access_paths import (
+    as_place,
+    has_same_root,
+    key_places,
+    may_rebind,
+    mutated_place,
+    places_read,
+)
 from modelcheck.compiler.lowering.core.effects import (
     is_mutable_inside,
     may_mutate,
@@ -21,7 +31,7 @@ from modelcheck.compiler.lowering.core.effects import (
 from modelcheck.compiler.references.variables import NameSupply, bound_names, local_names
 from modelcheck.compiler.rewrites.function_map import map_body, map_functions
 from modelcheck.ir import stmt as st
-from modelcheck.ir.expr import Call, Expr, Literal, Local
+from modelcheck.ir.expr import Call, Expr, FieldRead, Literal, Local
 from modelcheck.ir.module import Typed
 from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import (
@@ -31,14 +41,94 @@ from modelcheck.ir.traversal import (
     rename,
     replace_children,
     return_in_loop,
+    walk_with_callees,
 )
-from modelcheck.ir.writes import writes
+from modelcheck.ir.type_relations import is_consistent
+from modelcheck.ir.writes import block_writes, writes
+from modelcheck.source.frozen import memoised
 from modelcheck.source.span import Span
 
 Body = tuple[Stmt, ...]
+Originals = dict[int, st.Function]
+"""Each function as it was written, by the identity of its resolved form."""
 
 
-def inline_call(statement: Stmt, names: NameSupply, tail: Body | None) -> Body | None:
+def resolve_in_each_function(
+    module: Typed, resolve: Callable[[st.Function, Originals], st.Function]
+) -> Typed:
+    """Resolve the references of each function, after those of its callees."""
+    originals: Originals = {}
+
+    def rewrite(function: st.Function) -> st.Function:
+        resolved = resolve(function, originals)
+        originals[id(resolved)] = function  # `map_functions` keeps `resolved` alive.
+        return resolved
+
+    return map_functions(module, rewrite)
+
+
+def inlinable(call: Call, originals: Originals) -> Call:
+    """Return `call` with its helper in the form that may be inlined, and then resolved again.
+
+    Resolving takes different variables to hold different objects, which the alias analysis checks
+    afterwards.  But resolving again may turn two variables into one, and leave nothing to check:
+
+        def drop(self, items):          resolved          inlined, for `self.drop(self.jobs)`
+            job = items[0]
+            del self.jobs[0]
+            job.runs += 1               items[0].runs     self.jobs[0].runs, which is the next job
+
+    Where that is possible, the result has the helper as it was written.  Elsewhere it keeps the
+    resolved form, on which released digests depend.
+    """
+    suspects = _locals_taken_as_distinct(call.function)
+    if not suspects or suspects <= _parameters_with_own_field(call):
+        return call
+    return replace(call, function=originals.get(id(call.function), call.function))
+
+
+@memoised
+def _locals_taken_as_distinct(function: st.Function) -> set[str]:
+    """Return the locals that, as aliases, would let a write displace another variable's item."""
+    all_writes = [*writes(function.body)]
+    used = [write.place for write in all_writes]
+    used += chain.from_iterable(map(places_read, function.body))
+    items = {item for place in used for item in key_places(place) if is_mutable_inside(item.type)}
+    return {
+        root.name
+        for write, item in product(all_writes, items)
+        if _may_displace_through_alias(write, item)
+        for root in map(st.root_place, (write.place, item))
+        if isinstance(root, st.LocalPlace)  # Two fields stay two.
+    }
+
+
+def _may_displace_through_alias(write: st.Assign, item: st.KeyPlace) -> bool:
+    """Return whether `write` may rebind `item`, if it mutates its container under another name."""
+    container = mutated_place(write)
+    return (
+        container is not None
+        and not has_same_root(container, item)
+        and is_consistent(container.type, item.base.type)
+        and may_rebind(write, replace(item, base=container))
+    )
+
+
+def _parameters_with_own_field(call: Call) -> set[str]:
+    """Return the parameters that stay in a field which the call and its helper name just once."""
+    nodes = walk_with_callees(call)
+    mentions = Counter(x.name for x in nodes if isinstance(x, FieldRead | st.FieldPlace))
+    rebindings = (write.place for write in block_writes(call.function.body) if not write.in_place)
+    rebound = {place.name for place in rebindings if isinstance(place, st.LocalPlace)}
+    places = zip(call.function.parameter_names, map(as_place, call.arguments), strict=True)
+    roots = ((name, place and st.root_place(place)) for name, place in places)
+    own = {name for name, x in roots if isinstance(x, st.FieldPlace) and mentions[x.name] == 1}
+    return own - rebound
+
+
+def inline_call(
+    statement: Stmt, names: NameSupply, tail: Body | None, originals: Originals
+) -> Body | None:
     """Return the statements that replace a call; `None` for other statements, or if it must stay.
 
     `tail` is all that runs after the statement, up to a `return`; `None` inside a loop.  A `return`
@@ -57,7 +147,7 @@ def inline_call(statement: Stmt, names: NameSupply, tail: Body | None) -> Body |
         return None
     binds_alias = isinstance(result, st.LocalPlace) and may_return_alias(call.function)
     is_needed = (takes_objects or binds_alias) and not call.old
-    return inline_body(call, result, names, tail) if is_needed else None
+    return inline_body(inlinable(call, originals), result, names, tail) if is_needed else None
 
 
 def inline_body(

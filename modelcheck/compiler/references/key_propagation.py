@@ -28,7 +28,13 @@ from typing import Final, TypeGuard, cast
 
 from modelcheck.compiler.lowering.core import access_paths, builders, effects
 from modelcheck.compiler.references import identity, key_lists, must_alias, selection, variables
-from modelcheck.compiler.references.inlining import Body, inline_body
+from modelcheck.compiler.references.inlining import (
+    Body,
+    Originals,
+    inlinable,
+    inline_body,
+    resolve_in_each_function,
+)
 from modelcheck.compiler.references.must_alias import (
     Env,
     Reference,
@@ -49,7 +55,7 @@ from modelcheck.compiler.references.substitution import (
     substitute,
     substitute_target,
 )
-from modelcheck.compiler.rewrites.function_map import map_body, map_functions
+from modelcheck.compiler.rewrites.function_map import map_body
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
@@ -67,11 +73,11 @@ _FORGOTTEN: Final = ex.Literal(None, NONE)
 
 def resolve_references_by_keys(module: Typed) -> Typed:
     """Return a module with the same meaning in CPython, and as few aliases as possible."""
-    return map_functions(module, _propagate)
+    return resolve_in_each_function(module, _propagate)
 
 
-def _propagate(function: st.Function) -> st.Function:
-    propagator = _KeyPropagator(function)
+def _propagate(function: st.Function, originals: Originals) -> st.Function:
+    propagator = _KeyPropagator(function, originals)
     if needs_propagation(function):
         function = propagator.run()
     views = [
@@ -88,8 +94,8 @@ class _KeyPropagator(Propagator):
     then judges the remaining uses.
     """
 
-    def __init__(self, function: st.Function) -> None:
-        super().__init__(function)
+    def __init__(self, function: st.Function, originals: Originals) -> None:
+        super().__init__(function, originals)
         self.views: list[tuple[st.Place, Expr]] = []
         """The temporary lists, each with the view that rebuilds it and cannot raise."""
 
@@ -98,7 +104,8 @@ class _KeyPropagator(Propagator):
         if isinstance(statement, st.CallStmt) and _may_displace_target(statement, env):
             # The callee's writes become direct, so that the reference can follow its object.
             later = following.until_return()
-            expansion = inline_body(statement.call, statement.result, self.names, later)
+            call = inlinable(statement.call, self.originals)
+            expansion = inline_body(call, statement.result, self.names, later)
         if not expansion and isinstance(statement, st.Assign):
             write = self._substituted(statement, env)
             live = _live_references(env, following)

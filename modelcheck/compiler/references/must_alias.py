@@ -100,13 +100,8 @@ class TemporaryList:
         """Return whether `write` may change the list, through its local or through an alias."""
         if access_paths.has_same_root(write.place, self.local):
             return True
-        if write.in_place:  # `other.append(x)`
-            mutated = write.place
-        elif isinstance(write.place, st.KeyPlace):  # `other[0] = x`
-            mutated = write.place.base
-        else:
-            return False
-        return self.has_escaped and is_consistent(mutated.type, self.local.type)
+        mutated = access_paths.mutated_place(write) if self.has_escaped else None
+        return mutated is not None and is_consistent(mutated.type, self.local.type)
 
     def may_be_displaced_by(self, write: st.Assign) -> bool:
         """Return whether the saved keys may lead to other objects after `write`."""

@@ -37,7 +37,12 @@ from modelcheck.compiler.checks.update_patterns import key_path
 from modelcheck.compiler.lowering.core import access_paths, effects
 from modelcheck.compiler.lowering.statements.control_flow import replace_breaks
 from modelcheck.compiler.references import must_alias, selection, variables
-from modelcheck.compiler.references.inlining import Body, inline_call
+from modelcheck.compiler.references.inlining import (
+    Body,
+    Originals,
+    inline_call,
+    resolve_in_each_function,
+)
 from modelcheck.compiler.references.must_alias import (
     Env,
     Reference,
@@ -51,7 +56,6 @@ from modelcheck.compiler.references.substitution import (
     substitute_assignment,
     substitute_target,
 )
-from modelcheck.compiler.rewrites.function_map import map_functions
 from modelcheck.ir import expr as ex
 from modelcheck.ir import stmt as st
 from modelcheck.ir.expr import Expr
@@ -71,11 +75,11 @@ _MAX_DUPLICATIONS: Final = 64
 
 def resolve_references(module: Typed) -> Typed:
     """Return a module with the same meaning in CPython, and as few aliases as possible."""
-    return map_functions(module, _propagate)
+    return resolve_in_each_function(module, _propagate)
 
 
-def _propagate(function: st.Function) -> st.Function:
-    return Propagator(function).run() if needs_propagation(function) else function
+def _propagate(function: st.Function, originals: Originals) -> st.Function:
+    return Propagator(function, originals).run() if needs_propagation(function) else function
 
 
 def needs_propagation(function: st.Function) -> bool:
@@ -134,8 +138,9 @@ class Propagator:
     the statements that it emits to that list.
     """
 
-    def __init__(self, function: st.Function) -> None:
+    def __init__(self, function: st.Function, originals: Originals) -> None:
         self._function = function
+        self.originals = originals
         self.names = variables.NameSupply(function)
         self.exits = _LoopExits()
         self.duplications = 0
@@ -202,7 +207,7 @@ class Propagator:
         They are expanded in turn, so a rule must not apply again to its own result.
         """
         later = following.until_return()
-        if (inlined := inline_call(statement, self.names, later)) is not None:
+        if (inlined := inline_call(statement, self.names, later, self.originals)) is not None:
             return inlined or _no_op(statement)
         if isinstance(statement, st.If):
             test = substitute(statement.test, env)

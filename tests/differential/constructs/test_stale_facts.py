@@ -331,6 +331,10 @@ RESIZED: Final = {
         ITEM_THEN.format("self.jobs[0] = Job()\n    self.jobs.pop()")
     ),
     "an item is removed, and stored again": ITEM_THEN.format("self.jobs[0] = self.jobs.pop(0)"),
+    "the loop is over a helper's parameter": (
+        "self.drain(self.jobs)\n\ndef drain(self, jobs):\n"
+        "    for _ in jobs:\n        self.jobs.pop()"
+    ),
     "a key is added": (
         "table = {0: Job()}\nfor _ in table.values():\n    table[0].n += 1\n    table[k] = Job()"
     ),
@@ -350,7 +354,7 @@ SAME_SIZE: Final = {
 
 
 @pytest.mark.parametrize("name", RESIZED)
-def test_a_mutated_item_does_not_hide_that_a_loop_resizes_its_collection(name, write):
+def test_a_loop_that_resizes_its_collection_of_objects_is_not_compiled(name, write):
     with pytest.raises(SpecError) as caught:
         load(RESIZED[name], write)
     assert {diagnostic.code for diagnostic in caught.value.diagnostics} == {"MC182"}
@@ -363,3 +367,79 @@ def test_a_loop_that_mutates_an_item_compiles_if_it_sees_no_other_size(name, wri
     compare_ir(spec)
     compare_native(spec)
     assert module_digest(spec.module).startswith(digest)
+
+
+REBOUND: Final = (
+    "old = self.xs\nfor _, x in enumerate(self.xs):\n    self.out += x\n    self.xs = [0]\n    {}"
+)
+
+
+@pytest.mark.parametrize("write_to_old", ["old.pop()", "old[2] = 9"])
+def test_a_loop_that_mutates_the_old_operand_of_enumerate_is_not_compiled(write_to_old, write):
+    with pytest.raises(SpecError) as caught:
+        load(REBOUND.format(write_to_old), write)
+    assert {diagnostic.code for diagnostic in caught.value.diagnostics} == {"MC181"}
+
+
+def test_a_loop_may_read_the_old_operand_of_enumerate(write):
+    spec = load(REBOUND.format("self.high = len(old)\n    self.ys[2] = 9"), write)
+    compare_ir(spec)
+    compare_native(spec)
+
+
+def calling(arguments: str, parameters: str, *lines: str) -> str:
+    """Return a body that calls a method of its own, which has the `lines`."""
+    body = indent("\n".join(lines), " " * 4)
+    return f"self.helper({arguments})\n\ndef helper(self, {parameters}):\n{body}"
+
+
+ONE_OBJECT_TWO_NAMES: Final = {
+    "removed through the field": calling(
+        "self.jobs", "jobs", "job = jobs[0]", "del self.jobs[0]", "job.n += 5"
+    ),
+    "replaced through the field": calling(
+        "self.jobs", "jobs", "job = jobs[0]", "self.jobs[0] = Job()", "job.n += 5"
+    ),
+    "moved through the parameter": calling(
+        "self.jobs", "jobs", "job = self.jobs[0]", "jobs.reverse()", "self.out = job.n"
+    ),
+    "removed through another parameter": calling(
+        "self.jobs, self.jobs", "jobs, others", "job = jobs[0]", "del others[0]", "job.n += 5"
+    ),
+    "no longer the last item": calling(
+        "self.jobs",
+        "jobs",
+        *("jobs.clear()", "job = Job()", "jobs.append(job)", "self.jobs.append(Job())"),
+        "job.n = 7",
+    ),
+    "in a local whose place depends on an argument": calling(
+        "self.job, False",
+        "other, is_new",
+        *("jobs = self.jobs", "for _ in range(2):", "    if is_new:", "        jobs = [Job()]"),
+        *("job = jobs[0]", "del self.jobs[0]", "job.n += other.n"),
+    ),
+    "in a temporary list": "due = [job for job in self.jobs if job.n]\ndue[0].n += 1\n"
+    + calling(
+        "self.jobs", "jobs", "held = list(jobs)", "self.jobs.reverse()", "self.out = held[0].n"
+    ),
+    "the argument is another list": calling(
+        "[Job(3)]", "jobs", "job = jobs[0]", "del self.jobs[0]", "job.n += 5", "self.out = job.n"
+    ),
+}
+
+
+@pytest.mark.parametrize("name", ONE_OBJECT_TWO_NAMES)
+def test_a_reference_in_an_inlined_helper_stays_with_its_object(name, write):
+    spec = load(ONE_OBJECT_TWO_NAMES[name], write)
+    compare_ir(spec)
+    compare_native(spec)
+
+
+def test_a_helper_that_moves_an_object_between_two_fields_keeps_its_released_digest(write):
+    lines = ("job = source[0]", "job.n += 1", "target.append(job)", "del source[0]")
+    source = spec_source(calling("self.jobs, self.finished", "source, target", *lines))
+    field = "    finished: Annotated[list[Job], MaxLen(2)] = []\n"
+    path = write("made.py", source.replace("    out: int", f"{field}    out: int"))
+    spec = lower(load_spec_file(path, {}), "S")
+    compare_ir(spec)
+    assert module_digest(spec.module).startswith("3c1945d14232")

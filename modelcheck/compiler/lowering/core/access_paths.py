@@ -184,6 +184,13 @@ def has_distinct_places(container: Type, keys: Expr | None = None) -> bool:
             return False
 
 
+def mutated_place(write: st.Assign) -> st.Place | None:
+    """Return the place of the object that `write` mutates; `None` if it rebinds a variable."""
+    if write.in_place:  # `items.append(x)`
+        return write.place
+    return write.place.base if isinstance(write.place, st.KeyPlace) else None  # `items[0] = x`
+
+
 def may_rebind(write: st.Assign, place: st.Place) -> bool:
     """Return whether `place` may hold another object, or none, after an assignment."""
     if not may_overlap(write.place, place):
