@@ -37,6 +37,7 @@ from modelcheck.ir.stmt import Stmt
 from modelcheck.ir.traversal import (
     Node,
     expand_statements,
+    find_nodes,
     has_node,
     rename,
     replace_children,
@@ -78,8 +79,8 @@ def inlinable(call: Call, originals: Originals) -> Call:
             del self.jobs[0]
             job.runs += 1               items[0].runs     self.jobs[0].runs, which is the next job
 
-    Where that is possible, the result has the helper as it was written.  Elsewhere it keeps the
-    resolved form, on which released digests depend.
+    Where that is possible, the result has the helper as it was written.  Elsewhere, such as where
+    each argument has a field to itself, it keeps the resolved form, which released digests need.
     """
     suspects = _locals_taken_as_distinct(call.function)
     if not suspects or suspects <= _parameters_with_own_field(call):
@@ -115,14 +116,19 @@ def _may_displace_through_alias(write: st.Assign, item: st.KeyPlace) -> bool:
 
 
 def _parameters_with_own_field(call: Call) -> set[str]:
-    """Return the parameters that stay in a field which the call and its helper name just once."""
+    """Return the parameters whose argument is in a field that the helper cannot reach otherwise."""
+    if any(is_mutable_inside(local.type) for local in find_nodes(Local, *call.arguments)):
+        return set()  # The local may be another name for the field.
     nodes = walk_with_callees(call)
     mentions = Counter(x.name for x in nodes if isinstance(x, FieldRead | st.FieldPlace))
     rebindings = (write.place for write in block_writes(call.function.body) if not write.in_place)
     rebound = {place.name for place in rebindings if isinstance(place, st.LocalPlace)}
-    places = zip(call.function.parameter_names, map(as_place, call.arguments), strict=True)
-    roots = ((name, place and st.root_place(place)) for name, place in places)
-    own = {name for name, x in roots if isinstance(x, st.FieldPlace) and mentions[x.name] == 1}
+    own: set[str] = set()
+    for name, argument in zip(call.function.parameter_names, call.arguments, strict=True):
+        place = as_place(argument)
+        root = place and st.root_place(place)
+        if isinstance(root, st.FieldPlace) and mentions[root.name] == 1:
+            own.add(name)
     return own - rebound
 
 

@@ -443,3 +443,12 @@ def test_a_helper_that_moves_an_object_between_two_fields_keeps_its_released_dig
     spec = lower(load_spec_file(path, {}), "S")
     compare_ir(spec)
     assert module_digest(spec.module).startswith("3c1945d14232")
+
+
+def test_an_argument_in_a_field_may_leave_it_through_another_argument(write):
+    lines = ("self.jobs = rows.pop(0)", "job = row[0]", "del self.jobs[0]", "job.n += 5")
+    source = spec_source("rows = self.rows\n" + calling("self.rows[0], rows", "row, rows", *lines))
+    row = "Annotated[list[Job], MaxLen(2)]"
+    field = f"    rows: Annotated[list[{row}], MaxLen(1)] = [[Job(3), Job(4)]]\n"
+    path = write("made.py", source.replace("    out: int", f"{field}    out: int"))
+    compare_ir(lower(load_spec_file(path, {}), "S"))
