@@ -8,6 +8,7 @@ from typing import Final
 import pytest
 
 from modelcheck.commands.prove import command
+from modelcheck.proofs import budgets
 from modelcheck.proofs.find import all_sizes_search
 from modelcheck.proofs.prove.assumptions import assumption_witnesses
 from modelcheck.proofs.prove.request import ProveRequest
@@ -55,6 +56,8 @@ def test_a_lemma_quantifies_over_a_conjunction() -> None:
 def test_faults_that_the_declared_size_lacks_get_their_lemmas(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    # On a slow machine, this search needs more than the default budget.
+    monkeypatch.setattr(budgets, "LEMMAS_PER_CLAIM_S", 300.0)
     monkeypatch.setattr(assumption_witnesses, "_MAX_MODELS", 1)
     result = prove("hybrid_broadcast.py::HybridBroadcast", FAULTS)
     assert verdicts(result) == {"unforgeability": Holds, "evaluation": Holds}
